@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
@@ -7,38 +8,16 @@ namespace Loom.Server.Configuration;
 /// </summary>
 internal static class ObserverSettings
 {
-    private static readonly (string Why, string[] Names)[] OfMembers =
+    // Each reason holds for the rows with a trait, and for some flags that only the node has.
+    private static readonly (string Why, OptionTraits Trait, string[] OwnFlags)[] OfMembers =
     [
         (
-            "an observer is in no list of members, and has no peer port",
-            [
-                "initial-cluster",
-                "initial-cluster-state",
-                "form-with-standbys",
-                "listen-peer-urls",
-                "initial-advertise-peer-urls",
-                "advertise-client-urls",
-            ]
+            "an observer is in no list of members, and has no peer port and no vote",
+            OptionTraits.OfMembership,
+            ["form-with-standbys", "initial-advertise-peer-urls"]
         ),
-        ("an observer has no vote to give away", ["leave-on-stop"]),
-        (
-            "an observer follows the settings of its cluster",
-            [
-                "placement-goal",
-                "autopilot-failover-delay",
-                "autopilot-removal-delay",
-                "preferred-datacenters",
-                "read-leases",
-                "read-lease-prefixes",
-                "quota-backend-bytes",
-                AutoCompactionText.Mode,
-                AutoCompactionText.Retention,
-            ]
-        ),
-        (
-            "an observer keeps no file when it stops",
-            ["audit-retention-bytes", "backup-dir", "backup-url", "backup-key-file", "backup-keep-days"]
-        ),
+        ("an observer follows the settings of its cluster", OptionTraits.OfCluster, [AutoCompactionText.Mode]),
+        ("an observer keeps no file when it stops", OptionTraits.KeepsFiles, []),
     ];
 
     /// <summary>
@@ -74,8 +53,12 @@ internal static class ObserverSettings
 
     private static void RefuseSettingsOfMembers(SettingSources sources)
     {
-        foreach ((string why, string[] names) in OfMembers)
+        foreach ((string why, OptionTraits trait, string[] ownFlags) in OfMembers)
         {
+            IEnumerable<string> names = StoreOptionTable
+                .All.Where(row => row.Has(trait))
+                .Select(row => row.Flag!)
+                .Concat(ownFlags);
             if (names.FirstOrDefault(sources.IsGiven) is { } name)
             {
                 throw new ConfigurationException(

@@ -371,7 +371,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         return obstacle is null;
     }
 
-    public string Describe(ReadOnlySpan<byte> payload) => CommandWriter.Describe(CommandWriter.KindOf(payload));
+    public string Describe(ReadOnlySpan<byte> payload) => CommandTable.Describe(CommandWriter.KindOf(payload));
 
     public bool BeginCheckpoint(StatePosition at, Action<Exception?> completed)
     {

@@ -19,29 +19,10 @@ internal static class RecordSpace
         CommandWriter.KindOf(payload) switch
         {
             CommandKind.Put => payload.Length + PerRecord,
-            CommandKind.Transaction or CommandKind.ImportRecords => (long)PerByteOfTransaction * payload.Length,
-            CommandKind.Delete
-            or CommandKind.Compact
-            or CommandKind.LeaseGrant
-            or CommandKind.LeaseRevoke
-            or CommandKind.LeaseRenew
-            or CommandKind.LeaseExpire
-            or CommandKind.Alarm
-            or CommandKind.AuthSwitch
-            or CommandKind.UserAdd
-            or CommandKind.UserDelete
-            or CommandKind.UserPassword
-            or CommandKind.UserRole
-            or CommandKind.Role
-            or CommandKind.RolePermission
-            or CommandKind.Authenticate
-            or CommandKind.AuditNote
-            or CommandKind.ImportBegin
-            or CommandKind.ImportLeases
-            or CommandKind.ImportFinish
-            or CommandKind.TokenUse => 0,
 
             // An undefined kind is damaged or of a newer version. It fails to decode, so it writes no record.
-            CommandKind kind => Enum.IsDefined(kind) ? throw new ArgumentOutOfRangeException(nameof(payload)) : 0,
+            CommandKind kind when Enum.IsDefined(kind) && kind.Has(CommandTraits.WritesRecords) =>
+                (long)PerByteOfTransaction * payload.Length,
+            _ => 0,
         };
 }

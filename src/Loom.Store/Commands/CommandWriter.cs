@@ -138,18 +138,6 @@ internal static class CommandWriter
     public static bool MayShare(ReadOnlySpan<byte> payload) =>
         KindOf(payload) is CommandKind.Put or CommandKind.Delete or CommandKind.Transaction && !ReadsValues(payload);
 
-    /// <summary>Returns a few words for a kind of command, for log and error messages.</summary>
-    public static string Describe(CommandKind of) =>
-        of switch
-        {
-            CommandKind.Put => "a put",
-            CommandKind.Delete => "a delete",
-            CommandKind.Transaction => "a transaction",
-            CommandKind.LeaseRevoke => "the end of a lease",
-            CommandKind.LeaseExpire => "the end of leases that were due",
-            CommandKind kind => $"a command of kind {kind}",
-        };
-
     private static void WriteBody(ref MessagePackWriter writer, Command command)
     {
         switch (command)

@@ -476,13 +476,11 @@ public sealed class LoomOptions
             .. SingleMember && (Seeds.Count > 0 || InitialCluster.Count > 1)
                 ? ["SingleMember is set, but Seeds or InitialCluster names other servers: remove SingleMember."]
                 : (string[])[],
-            .. Seeds.Count > 0
-            && (!string.IsNullOrEmpty(BackupDirectory) || BackupStorage is not null || AuditRetentionBytes > 0)
-                ?
-                [
-                    "An observer keeps no file when it stops: set BackupDirectory, BackupStorage and AuditRetentionBytes on members only.",
-                ]
-                : (string[])[],
+            .. StoreOptionTable
+                .All.Where(row =>
+                    Seeds.Count > 0 && row.Has(OptionTraits.KeepsFiles) && row.Report(this) != row.Report(new())
+                )
+                .Select(row => $"An observer keeps no file when it stops: set {row.Entry.Name} on members only."),
             .. Seeds.Count > 0 && RestoreFrom.Length > 0
                 ? ["An observer copies its data from a member: set RestoreFrom on members only."]
                 : (string[])[],

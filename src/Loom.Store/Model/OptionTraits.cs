@@ -24,4 +24,13 @@ internal enum OptionTraits
     InBytes = 8,
     InMilliseconds = 16,
     InSeconds = 32,
+
+    /// <summary>The option describes a member's place in its cluster, which an observer does not have.</summary>
+    OfMembership = 64,
+
+    /// <summary>The members decide the value for the whole cluster, and an observer follows it.</summary>
+    OfCluster = 128,
+
+    /// <summary>The option is about files that must outlive the process. An observer keeps none, so it refuses it.</summary>
+    KeepsFiles = 256,
 }

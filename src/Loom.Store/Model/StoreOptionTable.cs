@@ -54,8 +54,14 @@ internal static class StoreOptionTable
         Row(Name, o => o.Name, (o, v) => o.Name = v, "name"),
         Row(Datacenter, o => o.Datacenter, (o, v) => o.Datacenter = v, "datacenter", OwnParser),
         Row(DataDirectory, o => o.DataDirectory, (o, v) => o.DataDirectory = v, "data-dir"),
-        Row(InitialCluster, o => o.InitialCluster, (o, v) => o.InitialCluster = v, "initial-cluster", OwnParser),
-        Row(JoinOnly, o => o.JoinOnly, (o, v) => o.JoinOnly = v, "initial-cluster-state", OwnParser),
+        Row(
+            InitialCluster,
+            o => o.InitialCluster,
+            (o, v) => o.InitialCluster = v,
+            "initial-cluster",
+            OwnParser | OfMembership
+        ),
+        Row(JoinOnly, o => o.JoinOnly, (o, v) => o.JoinOnly = v, "initial-cluster-state", OwnParser | OfMembership),
         Row(
             new OptionEntry(
                 nameof(LoomOptions.SingleMember),
@@ -67,7 +73,13 @@ internal static class StoreOptionTable
         ),
         Row(Seeds, o => o.Seeds, (o, v) => o.Seeds = v, "seeds", OwnParser),
         Row(ClusterToken, o => o.ClusterToken, (o, v) => o.ClusterToken = v, "initial-cluster-token", Secret),
-        Row(ListenPeerUrls, o => o.ListenPeerUrls, (o, v) => o.ListenPeerUrls = v, "listen-peer-urls", OwnParser),
+        Row(
+            ListenPeerUrls,
+            o => o.ListenPeerUrls,
+            (o, v) => o.ListenPeerUrls = v,
+            "listen-peer-urls",
+            OwnParser | OfMembership
+        ),
         Row(PeerTls, o => o.PeerTls, (o, v) => o.PeerTls = v),
         Row(TrustedNetwork, o => o.TrustedNetwork, (o, v) => o.TrustedNetwork = v),
         Row(
@@ -75,7 +87,7 @@ internal static class StoreOptionTable
             o => o.AdvertiseClientUrls,
             (o, v) => o.AdvertiseClientUrls = v,
             "advertise-client-urls",
-            OwnParser
+            OwnParser | OfMembership
         ),
         Row(
             HeartbeatInterval,
@@ -96,7 +108,7 @@ internal static class StoreOptionTable
             o => o.PlacementGoal,
             (o, v) => o.PlacementGoal = v,
             "placement-goal",
-            OwnParser
+            OwnParser | OfCluster
         ),
         Row(RequestTimeout, o => o.RequestTimeout, (o, v) => o.RequestTimeout = v),
         Row(
@@ -104,22 +116,22 @@ internal static class StoreOptionTable
             o => o.AutopilotFailoverDelay,
             (o, v) => o.AutopilotFailoverDelay = v,
             "autopilot-failover-delay",
-            Alike
+            Alike | OfCluster
         ),
         Row(
             AutopilotRemovalDelay,
             o => o.AutopilotRemovalDelay,
             (o, v) => o.AutopilotRemovalDelay = v,
             "autopilot-removal-delay",
-            Alike
+            Alike | OfCluster
         ),
-        Row(LeaveOnStop, o => o.LeaveOnStop, (o, v) => o.LeaveOnStop = v, "leave-on-stop"),
+        Row(LeaveOnStop, o => o.LeaveOnStop, (o, v) => o.LeaveOnStop = v, "leave-on-stop", OfMembership),
         Row(
             PreferredDatacenters,
             o => o.PreferredDatacenters,
             (o, v) => o.PreferredDatacenters = v,
             "preferred-datacenters",
-            Alike
+            Alike | OfCluster
         ),
         Row(SnapshotCount, o => o.SnapshotCount, (o, v) => o.SnapshotCount = v, "snapshot-count"),
         Row(SnapshotCatchUpEntries, o => o.SnapshotCatchUpEntries, (o, v) => o.SnapshotCatchUpEntries = v),
@@ -132,7 +144,8 @@ internal static class StoreOptionTable
             ),
             o => o.ReadLeases,
             (o, v) => o.ReadLeases = v,
-            "read-leases"
+            "read-leases",
+            OfCluster
         ),
         Row(
             new OptionEntry(
@@ -142,7 +155,8 @@ internal static class StoreOptionTable
             ),
             o => o.ReadLeasePrefixes,
             (o, v) => o.ReadLeasePrefixes = v,
-            "read-lease-prefixes"
+            "read-lease-prefixes",
+            OfCluster
         ),
         Row(MaxRequestBytes, o => o.MaxRequestBytes, (o, v) => o.MaxRequestBytes = v, "max-request-bytes", OwnParser),
         Row(
@@ -175,7 +189,7 @@ internal static class StoreOptionTable
             o => o.QuotaBytes,
             (o, v) => o.QuotaBytes = v,
             "quota-backend-bytes",
-            InBytes | Alike
+            InBytes | Alike | OfCluster
         ),
         Row(
             new RangeOption<long>(
@@ -206,14 +220,14 @@ internal static class StoreOptionTable
             o => o.AuditRetentionBytes,
             (o, v) => o.AuditRetentionBytes = v,
             "audit-retention-bytes",
-            InBytes
+            InBytes | KeepsFiles
         ),
         Row(
             AutoCompactionPeriod,
             o => o.AutoCompactionPeriod,
             (o, v) => o.AutoCompactionPeriod = v,
             "auto-compaction-retention",
-            OwnParser | Alike
+            OwnParser | Alike | OfCluster
         ),
         Row(
             new RangeOption<long>(
@@ -228,7 +242,7 @@ internal static class StoreOptionTable
             o => o.AutoCompactionRevisions,
             (o, v) => o.AutoCompactionRevisions = v,
             "auto-compaction-retention",
-            OwnParser | Alike
+            OwnParser | Alike | OfCluster
         ),
         Row(
             new TextOption(
@@ -238,7 +252,8 @@ internal static class StoreOptionTable
             ),
             o => o.BackupDirectory,
             (o, v) => o.BackupDirectory = v,
-            "backup-dir"
+            "backup-dir",
+            KeepsFiles
         ),
         Row(
             new OptionEntry(
@@ -249,7 +264,7 @@ internal static class StoreOptionTable
             o => o.BackupStorage,
             (o, v) => o.BackupStorage = v,
             "backup-url",
-            OwnParser
+            OwnParser | KeepsFiles
         ),
         Row(
             new TextOption(
@@ -259,7 +274,8 @@ internal static class StoreOptionTable
             ),
             o => o.BackupKeyFile,
             (o, v) => o.BackupKeyFile = v,
-            "backup-key-file"
+            "backup-key-file",
+            KeepsFiles
         ),
         Row(
             new RangeOption<int>(
@@ -275,7 +291,7 @@ internal static class StoreOptionTable
             o => o.BackupKeepDays,
             (o, v) => o.BackupKeepDays = v,
             "backup-keep-days",
-            Alike
+            Alike | KeepsFiles
         ),
         Row(
             new TextOption(

@@ -41,9 +41,8 @@ internal static class WrittenKeys
             PutCommand put => [KeyRange.Single(put.Put.Key)],
             DeleteCommand delete => [delete.Delete.Range],
             TransactionCommand own => Of(own.Transaction),
-            LeaseGrantCommand or LeaseRenewCommand or LeaseExpireCommand { Ids.Count: 0 } or AuditNoteCommand => [],
-            LeaseRevokeCommand or LeaseExpireCommand or CompactCommand or AlarmCommand => AllKeys,
-            AuthCommand or AuthenticateCommand or TokenUseCommand or ImportStep => AllKeys,
+            LeaseExpireCommand { Ids.Count: 0 } => [],
+            ControlCommand => command.Kind.Has(CommandTraits.AffectsNoRead) ? [] : AllKeys,
             _ => throw new ArgumentException($"unknown command {command}", nameof(command)),
         };
 

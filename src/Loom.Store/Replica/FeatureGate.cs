@@ -19,13 +19,13 @@ internal sealed class FeatureGate(IRaftNode node, Func<CancellationToken, ValueT
     /// confirmed.</exception>
     public ValueTask RequireAsync(Command command, CancellationToken cancellationToken)
     {
-        int level = CommandLevel.Of(command);
+        int level = CommandTable.LevelOf(command.Kind);
         if (level <= reached)
         {
             return ValueTask.CompletedTask;
         }
 
-        return LookUpAsync(level, CommandWriter.Describe(command.Kind), cancellationToken);
+        return LookUpAsync(level, CommandTable.Describe(command.Kind), cancellationToken);
     }
 
     private async ValueTask LookUpAsync(int level, string what, CancellationToken cancellationToken)

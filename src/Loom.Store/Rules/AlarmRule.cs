@@ -45,14 +45,7 @@ internal static class AlarmRule
 
     /// <summary>Returns the code with which these alarms refuse a command, or 0 if it may pass.</summary>
     public static LoomErrorCode Stops(AlarmTable alarms, Command command) =>
-        command
-            is AlarmCommand
-                or AuthCommand
-                or AuthenticateCommand
-                or AuditNoteCommand
-                or TokenUseCommand
-                or LeaseRenewCommand
-            ? 0
+        command.Kind.Has(CommandTraits.PassesAlarms) ? 0
         : alarms.Has(AlarmKind.Corrupt) ? LoomErrorCode.CorruptAlarm
         : alarms.Has(AlarmKind.NoSpace) && SpaceCost.Of(command) > 0 ? LoomErrorCode.NoSpace
         : 0;

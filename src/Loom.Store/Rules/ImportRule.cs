@@ -22,16 +22,7 @@ internal static class ImportRule
     /// pass. Logins, users and alarms keep working.
     /// </summary>
     public static LoomErrorCode Stops(ImportState? import, Command command) =>
-        import is null
-        || command
-            is ImportStep
-                or AlarmCommand
-                or AuthCommand
-                or AuthenticateCommand
-                or AuditNoteCommand
-                or TokenUseCommand
-            ? 0
-            : LoomErrorCode.NotInitialized;
+        import is null || command.Kind.Has(CommandTraits.PassesImport) ? 0 : LoomErrorCode.NotInitialized;
 
     public static Decision Decide(ImportStep step, StagedView state)
     {

@@ -58,13 +58,7 @@ internal static class RequestChecks
             AlarmCommand alarm => alarm.Alarm.Kind is < AlarmKind.NoSpace or > AlarmKind.LostWrites
                 ? UnknownAlarm
                 : null,
-            CompactCommand
-            or LeaseRevokeCommand
-            or LeaseRenewCommand
-            or LeaseExpireCommand
-            or AuditNoteCommand
-            or ImportStep
-            or TokenUseCommand => null,
+            ControlCommand => null,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 

@@ -23,18 +23,8 @@ internal static class SpaceCost
             PutCommand put => Of(put.Put),
             TransactionCommand transaction => Of(transaction.Transaction),
             LeaseGrantCommand => LeaseBytes,
-            ImportRecords { Records.Count: > 0 } step => ImportStepCodec.EstimateBytes(step),
-            DeleteCommand
-            or CompactCommand
-            or LeaseRevokeCommand
-            or LeaseRenewCommand
-            or LeaseExpireCommand
-            or AlarmCommand
-            or AuthCommand
-            or AuthenticateCommand
-            or AuditNoteCommand
-            or ImportStep
-            or TokenUseCommand => 0,
+            ImportRecords step => step.Records.Count > 0 ? ImportStepCodec.EstimateBytes(step) : 0,
+            _ when !command.Kind.Has(CommandTraits.WritesRecords) => 0,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 

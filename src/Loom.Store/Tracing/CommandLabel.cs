@@ -3,29 +3,9 @@ using Loom.Store.Model;
 
 namespace Loom.Store.Tracing;
 
-/// <summary>Gives the name and the key by which a report identifies a write.</summary>
+/// <summary>Gives the key by which a report identifies a write.</summary>
 internal static class CommandLabel
 {
-    public static string NameOf(Command command) =>
-        command switch
-        {
-            PutCommand => "put",
-            DeleteCommand => "delete",
-            TransactionCommand => "transaction",
-            CompactCommand => "compaction",
-            LeaseGrantCommand => "lease grant",
-            LeaseRevokeCommand => "lease revocation",
-            LeaseRenewCommand => "lease renewal",
-            LeaseExpireCommand => "lease expiry",
-            AlarmCommand => "alarm",
-            AuthCommand => "change of users",
-            AuthenticateCommand => "login",
-            AuditNoteCommand => "audit note",
-            TokenUseCommand => "token renewal",
-            ImportStep => "import",
-            _ => throw new ArgumentOutOfRangeException(nameof(command)),
-        };
-
     /// <summary>Returns the first key that a command may change, or empty if it names none.</summary>
     public static ReadOnlyMemory<byte> KeyOf(Command command) =>
         command switch

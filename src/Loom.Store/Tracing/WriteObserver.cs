@@ -109,7 +109,7 @@ internal sealed class WriteObserver : IDisposable
         return new WriteReport
         {
             Member = name,
-            Operation = CommandLabel.NameOf(command),
+            Operation = CommandTable.Of(command.Kind).Label,
             Key = key[..Math.Min(key.Length, MaxKeyBytes)].ToArray(),
             Bytes = bytes,
             Began = DateTimeOffset.UtcNow.AddTicks((times.Began - MonotonicClock.Nanoseconds) / 100),

@@ -58,7 +58,7 @@ internal sealed partial class EachKindTests
         Assert.That(RequestChecks.CheckForm(command), Is.Null);
         Assert.That(RequestChecks.CheckKeys(command), Is.Null);
         Assert.That(SpaceCost.Of(command), Is.GreaterThanOrEqualTo(0));
-        Assert.That(CommandLabel.NameOf(command), Is.Not.Empty);
+        Assert.That(CommandTable.Of(command.Kind).Label, Is.Not.Empty);
         Assert.That(() => CommandLabel.KeyOf(command), Throws.Nothing);
         if (WriteResponseSize.MostOf(command) > 0)
         {
