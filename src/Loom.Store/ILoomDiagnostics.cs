@@ -1,7 +1,7 @@
 namespace Loom.Administration;
 
 /// <summary>
-/// Shows what happened in the cluster, who changed what, and why writes were slow. Get it from
+/// Shows what happened in the cluster, and who changed what. Get it from
 /// <see cref="ILoomReplica.Diagnostics"/>.
 /// </summary>
 /// <remarks>Only Loom implements this interface. In tests, use the package Loom.Testing.</remarks>
@@ -36,22 +36,6 @@ public interface ILoomDiagnostics
     );
 
     /// <summary>
-    /// Records the writes that the calling code makes on this member, until the result is disposed of. That includes
-    /// the methods that it awaits and the tasks that it starts. The writes do not wait for their reports. The stores of
-    /// Loom.Testing record nothing.
-    /// </summary>
-    /// <example>
-    /// <code>
-    /// // using Loom.Administration;
-    /// await using LoomStore store = await LoomStore.OpenAsync();
-    /// using WriteRecorder recorder = store.Diagnostics.RecordWrites();
-    /// await store.PutAsync("greeting", "hello");
-    /// WriteReport report = (await recorder.GetReportsAsync()).Single();
-    /// </code>
-    /// </example>
-    WriteRecorder RecordWrites();
-
-    /// <summary>
     /// Returns the slowest recent writes of all members, with the cause of each, as <c>loom why</c> does. Each member
     /// keeps its five slowest writes of each minute for an hour, in memory. The call needs no quorum, and waits at most
     /// three seconds for a member. Once authentication is enabled, only root sees the keys.
@@ -61,7 +45,7 @@ public interface ILoomDiagnostics
     /// <param name="cancellationToken">Stops the waiting.</param>
     /// <exception cref="LoomException">AuthenticationRequired or InvalidToken: the caller is not a known user.
     /// NotInitialized: this replica has no data yet.</exception>
-    Task<SlowWrites> GetSlowestWritesAsync(
+    internal Task<SlowWrites> GetSlowestWritesAsync(
         int count = 10,
         TimeSpan? within = null,
         CancellationToken cancellationToken = default

@@ -26,12 +26,6 @@ internal sealed class LoomDiagnostics(CallerAccess access) : ILoomDiagnostics
         CancellationToken cancellationToken = default
     ) => CallerAudit.ReadAsync(access, query ?? new AuditQuery(), cancellationToken);
 
-    public WriteRecorder RecordWrites()
-    {
-        access.ThrowIfClosed();
-        return new WriteRecorder(access.Replica.Observer?.Recordings);
-    }
-
     public async Task<SlowWrites> GetSlowestWritesAsync(
         int count = 10,
         TimeSpan? within = null,

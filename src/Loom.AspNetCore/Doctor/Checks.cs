@@ -456,7 +456,7 @@ internal static class Checks
         "datacenter-fatal",
         "The cluster does not survive the loss of a datacenter",
         "Without the voters of one datacenter, the others have no quorum. It is a note when all members stand in one datacenter.",
-        "Spread the voters over three datacenters. Compare layouts with: loom plan."
+        "Spread the voters over three datacenters. docs/operate/start-a-cluster.md compares the usual layouts."
     );
 
     public static readonly Check IndexNotBuilt = Add(

@@ -47,7 +47,6 @@ internal sealed record CommandGroup(string Title, (Command Command, string Brief
                 [
                     (MemberCommands.Create(common), "add, remove, replace"),
                     (ConfigCommands.Create(common), "the cluster's settings"),
-                    (PlanCommand.Create(common), "what a layout survives"),
                     (AlarmCommands.Create(common), "list and disarm alarms"),
                 ]
             ),

@@ -62,7 +62,6 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(MemberOutput))]
 [JsonSerializable(typeof(NameOutput))]
 [JsonSerializable(typeof(PairOutput))]
-[JsonSerializable(typeof(PlanOutput))]
 [JsonSerializable(typeof(PutOutput))]
 [JsonSerializable(typeof(RangeOutput))]
 [JsonSerializable(typeof(RecoverOutput))]

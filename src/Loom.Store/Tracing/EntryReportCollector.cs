@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// Asks all members for their timings of the writes that are slow, traced or recorded, and responds to the same request
+/// Asks all members for their timings of the writes that are slow or traced, and responds to the same request
 /// from other members. It asks after the callers have their responses, so it delays no write. One request covers many
 /// writes. It asks at most five times a second, and never while no write is waiting.
 /// </summary>
@@ -23,7 +23,7 @@ internal sealed class EntryReportCollector : IDisposable
     private const int MaxWaiting = 1024;
 
     /// <summary>
-    /// The lower limit for writes that are only traced, so that they cannot crowd out slow and recorded writes.
+    /// The lower limit for writes that are only traced, so that they cannot crowd out slow writes.
     /// </summary>
     private const int MaxWaitingForTraces = 512;
 
@@ -61,7 +61,7 @@ internal sealed class EntryReportCollector : IDisposable
 
     /// <summary>Queues a write, so that its timings are collected.</summary>
     /// <param name="write">A write whose log entry is known.</param>
-    /// <param name="isKept">True if the write is slow or recorded, and not only traced.</param>
+    /// <param name="isKept">True if the write is slow, and not only traced.</param>
     /// <returns>False if too many writes are waiting, or the store is closing. The write is then settled at
     /// once.</returns>
     public bool TryAdd(ObservedWrite write, bool isKept)

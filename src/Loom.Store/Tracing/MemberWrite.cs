@@ -4,7 +4,7 @@ namespace Loom.Administration;
 /// How long one member took to receive a write and flush it to disk. A duration is null if it has not ended, or is not
 /// known.
 /// </summary>
-public sealed record MemberWrite
+internal sealed record MemberWrite
 {
     /// <summary>The name of the member.</summary>
     public required string Name { get; init; }

@@ -3,7 +3,7 @@ using Loom.Raft;
 
 namespace Loom.Store.Tracing;
 
-/// <summary>A write of this member that is slow, traced or recorded, with what is known of it so far.</summary>
+/// <summary>A write of this member that is slow or traced, with what is known of it so far.</summary>
 internal sealed class ObservedWrite
 {
     private readonly TaskCompletionSource settled = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -71,6 +71,16 @@ internal sealed class SlowList
         }
     }
 
+    /// <summary>Forgets all writes, so that the next ones are kept however fast they are. Tests use it.</summary>
+    public void Clear()
+    {
+        lock (gate)
+        {
+            minutes.Clear();
+            Volatile.Write(ref minuteEnds, long.MinValue);
+        }
+    }
+
     private static long Took(ObservedWrite write) => write.Times.Ended - write.Times.Began;
 
     private void BeginMinute(long now)

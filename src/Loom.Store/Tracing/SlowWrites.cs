@@ -1,7 +1,7 @@
 namespace Loom.Administration;
 
 /// <summary>The slowest recent writes of a cluster (<see cref="ILoomDiagnostics.GetSlowestWritesAsync"/>).</summary>
-public sealed record SlowWrites
+internal sealed record SlowWrites
 {
     /// <summary>A report for each write, the slowest first.</summary>
     public required IReadOnlyList<WriteReport> Writes { get; init; }

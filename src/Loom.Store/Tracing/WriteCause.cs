@@ -4,7 +4,7 @@ namespace Loom.Administration;
 
 /// <summary>What took the most time of a write.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<WriteCause>))]
-public enum WriteCause
+internal enum WriteCause
 {
     /// <summary>The members no longer have the timings of the write.</summary>
     Unknown = 0,

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// Inspects each write of this member when it ends, and keeps those that are slow, traced or recorded. Any other write
+/// Inspects each write of this member when it ends, and keeps those that are slow or traced. Any other write
 /// costs only a few comparisons, without a clock reading, a lock or an allocation.
 /// </summary>
 internal sealed class WriteObserver : IDisposable
@@ -16,7 +16,6 @@ internal sealed class WriteObserver : IDisposable
 
     private readonly RaftNode node;
     private readonly string name;
-    private readonly SlowList slow = new();
     private readonly EntryReportCollector collector;
 
     public WriteObserver(RaftNode node, string name, ILogger log)
@@ -24,10 +23,10 @@ internal sealed class WriteObserver : IDisposable
         this.node = node;
         this.name = name;
         collector = new EntryReportCollector(node, log);
-        Slowest = new SlowestWritesRpc(node.Rpc, slow);
+        Slowest = new SlowestWritesRpc(node.Rpc, Slow);
     }
 
-    public Recordings Recordings { get; } = new();
+    public SlowList Slow { get; } = new();
 
     public TopWriters Writers { get; } = new();
 
@@ -40,8 +39,7 @@ internal sealed class WriteObserver : IDisposable
     public void Written(Command command, int bytes, in ProposalResult response, Activity? span)
     {
         ProposalTimes times = response.Times;
-        Recordings.Recording? recording = Recordings.Current;
-        if (recording is null && span is not { Recorded: true } && !slow.MayTake(times))
+        if (span is not { Recorded: true } && !Slow.MayTake(times))
         {
             return;
         }
@@ -55,8 +53,7 @@ internal sealed class WriteObserver : IDisposable
             Entry = index == 0 ? null : node.TimesOf(index, times.Term),
             Span = span is { Recorded: true } ? span.Context : default,
         };
-        recording?.Add(write);
-        bool isKept = slow.TryTake(write) || recording is not null;
+        bool isKept = Slow.TryTake(write);
         if (span is { Recorded: true })
         {
             WriteSpans.Tag(span, write);
@@ -79,8 +76,7 @@ internal sealed class WriteObserver : IDisposable
     {
         long now = MonotonicClock.Nanoseconds;
         ProposalTimes times = new(0, now - (error.Waited.Ticks * 100), 0, now);
-        Recordings.Recording? recording = Recordings.Current;
-        if (recording is null && !slow.MayTake(times))
+        if (!Slow.MayTake(times))
         {
             return;
         }
@@ -93,8 +89,7 @@ internal sealed class WriteObserver : IDisposable
             Times = times,
         };
         write.Settle();
-        recording?.Add(write);
-        _ = slow.TryTake(write);
+        _ = Slow.TryTake(write);
     }
 
     public void Dispose()

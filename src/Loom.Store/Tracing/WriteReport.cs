@@ -4,10 +4,9 @@ namespace Loom.Administration;
 
 /// <summary>
 /// Where the time of one write went, and which members had it on their disks. Each duration was measured on one
-/// machine, so the clocks of the members may differ. <see cref="ILoomDiagnostics.RecordWrites"/> and
-/// <see cref="ILoomDiagnostics.GetSlowestWritesAsync"/> give reports.
+/// machine, so the clocks of the members may differ. Spans and <c>loom why</c> show it.
 /// </summary>
-public sealed record WriteReport
+internal sealed record WriteReport
 {
     /// <summary>The name of the member on which the write was made.</summary>
     public string Member { get; init; } = "";

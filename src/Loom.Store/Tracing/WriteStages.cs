@@ -4,7 +4,7 @@ namespace Loom.Administration;
 /// How long a write spent in each stage, measured on the member where it was made. The stages add up to
 /// <see cref="WriteReport.Duration"/>, and a stage that the write skipped is zero.
 /// </summary>
-public sealed record WriteStages
+internal sealed record WriteStages
 {
     /// <summary>How long the write waited for its member to have a leader.</summary>
     public required TimeSpan Election { get; init; }

@@ -26,7 +26,6 @@ internal sealed class HelpTests
     [TestCase("backup save", true)]
     [TestCase("backup restore", false)]
     [TestCase("backup", false)]
-    [TestCase("plan", false)]
     [TestCase("completion", false)]
     public async Task A_command_shows_only_the_options_that_it_uses(string command, bool callsMember)
     {

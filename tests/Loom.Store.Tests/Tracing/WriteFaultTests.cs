@@ -136,21 +136,18 @@ internal sealed class WriteFaultTests
         Assert.That(report.Members[^1].Problem, Does.Contain(down));
 
         await cluster.StopAsync(Voters.Except([down]));
-        using WriteRecorder recorder = cluster[Standby].Diagnostics.RecordWrites();
-        await Wait.UntilAsync(
-            async () =>
-            {
-                using CancellationTokenSource timeout = new(200);
-                await (
-                    (Task)cluster[Standby].PutAsync("lost"u8.ToArray(), default, LeaseId.None, timeout.Token)
-                ).ConfigureAwait(
-                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
-                );
-                return await recorder.GetReportsAsync();
-            },
-            reports => reports.Count > 0
-        );
-        WriteReport failed = (await recorder.GetReportsAsync())[0];
+        WriteReport failed = (
+            await Wait.UntilAsync(
+                async () =>
+                {
+                    using CancellationTokenSource timeout = new(200);
+                    return await Reported.WriteAsync(cluster[Standby], () =>
+                        cluster[Standby].PutAsync("lost"u8.ToArray(), default, LeaseId.None, timeout.Token)
+                    );
+                },
+                report => report is not null
+            )
+        )!;
         Assert.That((failed.Index, failed.Stages), Is.EqualTo((0L, (WriteStages?)null)));
         Assert.That(failed.Failure, Is.Not.Null);
         await Wait.UntilAsync(
@@ -168,21 +165,9 @@ internal sealed class WriteFaultTests
 
     private static string[] Followers(InProcessCluster<LoomStore> cluster) => [.. Voters.Except([Leader(cluster)])];
 
-    private static async Task<WriteReport> WriteAsync(LoomStore store)
-    {
-        using WriteRecorder recorder = store.Diagnostics.RecordWrites();
-        try
-        {
-            await store.PutAsync("key"u8.ToArray(), "value"u8.ToArray());
-        }
-        catch (LoomException)
-        {
-            // The report says so, and the test tries again.
-            await Task.Delay(100);
-        }
-
-        return (await recorder.GetReportsAsync()).SingleOrDefault() ?? new WriteReport { Failure = "not formed" };
-    }
+    private static async Task<WriteReport> WriteAsync(LoomStore store) =>
+        await Reported.WriteAsync(store, () => store.PutAsync("key"u8.ToArray(), "value"u8.ToArray()))
+        ?? new WriteReport { Failure = "not formed" };
 
     /// <summary>Every member has the write, and all its figures are there.</summary>
     private static bool IsWhole(WriteReport report) =>

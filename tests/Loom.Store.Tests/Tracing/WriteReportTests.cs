@@ -32,30 +32,20 @@ internal sealed class WriteReportTests
     }
 
     [Test]
-    public async Task A_recorder_gets_the_writes_of_its_own_code_only()
+    public async Task A_report_names_the_write_its_first_key_and_its_members()
     {
-        TaskCompletionSource recording = new();
-        Task other = Task.Run(async () =>
-        {
-            await recording.Task;
-            await store.PutAsync(Bytes("other"), default);
-        });
-        WriteRecorder recorder = store.Diagnostics.RecordWrites();
-        recording.SetResult();
-        await store.PutAsync(Bytes("a"), Bytes("1"));
-        await other;
-        using (store.Diagnostics.RecordWrites())
-        {
-            await store.PutAsync(Bytes("inner"), default);
-        }
+        WriteReport[] reports =
+        [
+            (await Reported.WriteAsync(store, () => store.PutAsync(Bytes("a"), Bytes("1"))))!,
+            (
+                await Reported.WriteAsync(store, () =>
+                    store.TransactAsync(t =>
+                        t.AddRead(KeyRange.Single(Bytes("read"))).Put(Bytes(new('b', 300)), default)
+                    )
+                )
+            )!,
+        ];
 
-        await Task.Run(async () =>
-            await store.TransactAsync(t => t.AddRead(KeyRange.Single(Bytes("read"))).Put(Bytes(new('b', 300)), default))
-        );
-        recorder.Dispose();
-        await store.PutAsync(Bytes("later"), default);
-
-        IReadOnlyList<WriteReport> reports = await recorder.GetReportsAsync();
         Assert.That(
             reports.Select(report => (report.Operation, Encoding.UTF8.GetString(report.Key.Span))),
             Is.EqualTo([("put", "a"), ("transaction", new string('b', 256))])
@@ -80,11 +70,8 @@ internal sealed class WriteReportTests
             ActivityStopped = ended.Enqueue,
         };
         ActivitySource.AddActivityListener(listener);
-        using WriteRecorder recorder = store.Diagnostics.RecordWrites();
-
-        await store.PutAsync(Bytes("secret"), Bytes("secret"));
-
-        Assert.That((await recorder.GetReportsAsync()).Single().TraceId, Is.EqualTo(caller.TraceId.ToHexString()));
+        WriteReport? report = await Reported.WriteAsync(store, () => store.PutAsync(Bytes("secret"), Bytes("secret")));
+        Assert.That(report!.TraceId, Is.EqualTo(caller.TraceId.ToHexString()));
         Activity Span(string name) => ended.Single(span => span.OperationName == name);
         Assert.That(Span("loom.write").ParentSpanId, Is.EqualTo(caller.SpanId));
         Assert.That(Span("loom.commit").ParentSpanId, Is.EqualTo(Span("loom.write").SpanId));
@@ -127,7 +114,7 @@ internal sealed class WriteReportTests
     }
 
     [Test]
-    public async Task A_write_that_is_not_slow_traced_or_recorded_allocates_nothing()
+    public async Task A_write_that_is_neither_slow_nor_traced_allocates_nothing()
     {
         await using LoomStore quiet = await OpenAsync("quiet");
         WriteObserver observer = quiet.Replica.Observer!;
