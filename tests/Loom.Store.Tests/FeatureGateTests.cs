@@ -42,6 +42,28 @@ internal sealed class FeatureGateTests
     }
 
     [Test]
+    public async Task A_write_names_the_level_of_its_cluster_and_an_older_version_stops_at_it()
+    {
+        LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
+        await using ImmediateNode node = new(machine);
+        await using StoreReplica replica = new(node, machine, Options);
+        PutCommand put = new(new PutOperation("k"u8.ToArray(), default));
+
+        _ = await replica.ProposeAsync(put, default);
+        ReadOnlyMemory<byte> before = node.LastPayload;
+        node.Configuration = node.Configuration with { FeatureLevel = FeatureLevel.Invented };
+        _ = await replica.ProposeAsync(put, default);
+
+        Assert.That(CommandReader.Decode(node.LastPayload).Level, Is.EqualTo(FeatureLevel.Invented));
+        ForgetTheLevel();
+        Assert.That(CommandReader.Decode(before).Level, Is.EqualTo(FeatureLevel.First));
+        Assert.That(
+            () => CommandReader.Decode(node.LastPayload),
+            Throws.TypeOf<CommandFormatException>().With.Property("IsUnknownVersion").True
+        );
+    }
+
+    [Test]
     [Category(Tier.Slow)]
     public async Task A_new_cluster_has_the_newest_level_and_an_upgraded_or_restored_one_keeps_its_own()
     {

@@ -82,6 +82,9 @@ internal sealed class ImmediateNode : IRaftNode
     /// <summary>How many proposals were applied.</summary>
     public long Proposals => Volatile.Read(ref index);
 
+    /// <summary>The bytes of the command that was applied last.</summary>
+    public ReadOnlyMemory<byte> LastPayload => entry[0].Payload;
+
     /// <summary>How many of them asked for the reserve (S6).</summary>
     public long Reserved { get; private set; }
 

@@ -193,6 +193,7 @@ internal sealed class AppliedState
             return Decision.Refuse(LoomErrorCode.InvalidRequest, Revision);
         }
 
+        staged.Level = command.Level;
         WorkMeter meter = staged.Batch.Meter;
         long usedBefore = meter.Used;
         LoomException noResponse;

@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Store.Model;
 
 namespace Loom.Store.Commands;
@@ -61,6 +62,12 @@ internal abstract record Command(CommandKind Kind)
 
     /// <summary>What the command may cost when it is applied. It is set when the command is read from the log.</summary>
     public WorkBudget Budget { get; set; } = WorkBudget.Default;
+
+    /// <summary>
+    /// The cluster's feature level as the proposer knew it. The command is applied by the rules of that level, on each
+    /// member and in each replay (rule T4). It is set when the command is read from the log.
+    /// </summary>
+    public int Level { get; set; } = FeatureLevel.First;
 }
 
 internal sealed record PutCommand(PutOperation Put) : Command(CommandKind.Put);

@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Store.Model;
 using MessagePack;
 using static Loom.Store.Commands.CommandFields;
@@ -26,8 +27,9 @@ internal static class CommandReader
         try
         {
             MessagePackReader reader = new(payload);
-            bool hasTrailer = reader.CreatePeekReader().ReadArrayHeader() == 6;
-            Expect(ref reader, hasTrailer ? 6 : 3, "command");
+            int fields = reader.CreatePeekReader().ReadArrayHeader();
+            bool hasTrailer = fields is 6 or 7;
+            Expect(ref reader, hasTrailer ? fields : 3, "command");
             int format = reader.ReadInt32();
             Command command = (format & ~CommandWriter.ReadsValuesFlag) switch
             {
@@ -42,6 +44,11 @@ internal static class CommandReader
             {
                 command.Date = ReadDate(ref reader);
                 command.Budget = new WorkBudget(reader.ReadUInt32(), reader.ReadInt64());
+            }
+
+            if (fields == 7)
+            {
+                command.Level = ReadChoice(ref reader, FeatureLevel.First + 1, FeatureLevel.Newest, "feature level");
             }
 
             return reader.End ? command : throw new CommandFormatException("Bytes follow the command.");

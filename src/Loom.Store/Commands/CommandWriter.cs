@@ -1,4 +1,5 @@
 using System.Buffers;
+using Loom.Raft.Model;
 using Loom.Store.Model;
 using MessagePack;
 
@@ -14,7 +15,7 @@ namespace Loom.Store.Commands;
 ///             | [ format:2, kind, [ user, auth revision, body ] ]   from a caller
 ///               16 is added to the format if the command reads values.
 ///               Three more fields may follow: the date or 0 (uint64), the budget of work (uint32), and the max size
-///               of the state (uint64).
+///               of the state (uint64). Above the first feature level, that level is a fourth.
 /// compact     = [ revision ] | [ revision, flags ]                  flags: 1 erases
 /// grant       = [ lease, seconds ] | [ lease, seconds, traits ]     traits: 1 ends with its keys, 2 reserved
 /// revoke      = [ lease ]
@@ -46,9 +47,12 @@ internal static class CommandWriter
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? kept;
 
-    public static byte[] Encode(Command command) =>
-        Write(command, command.Date, command.Date > 0 || command.Budget != WorkBudget.Default ? command.Budget : null)
-            .ToArray();
+    public static byte[] Encode(Command command)
+    {
+        bool needsTrailer =
+            command.Date > 0 || command.Budget != WorkBudget.Default || command.Level > FeatureLevel.First;
+        return Write(command, command.Date, needsTrailer ? command.Budget : null, level: command.Level).ToArray();
+    }
 
     /// <summary>
     /// Encodes a command into this thread's buffer. The bytes are valid until the thread encodes another command.
@@ -57,7 +61,14 @@ internal static class CommandWriter
     /// <param name="date">The <see cref="Command.Date"/> to write, or 0 for none.</param>
     /// <param name="budget">The full budget, or null to write neither a budget nor the date.</param>
     /// <param name="isFirstTry">True to write only the part of the budget that the command's size earns it.</param>
-    public static ReadOnlySpan<byte> Write(Command command, long date, WorkBudget? budget, bool isFirstTry = false)
+    /// <param name="level">The <see cref="Command.Level"/> to write after the budget.</param>
+    public static ReadOnlySpan<byte> Write(
+        Command command,
+        long date,
+        WorkBudget? budget,
+        bool isFirstTry = false,
+        int level = FeatureLevel.First
+    )
     {
         // Take the buffer away while it is in use, because a list of operations is the caller's code and may itself
         // write.
@@ -66,7 +77,11 @@ internal static class CommandWriter
         buffer.ResetWrittenCount();
         _ = buffer.GetSpan(EstimateBytes(command));
         MessagePackWriter writer = new(buffer);
-        writer.WriteArrayHeader(budget is null ? 3 : 6);
+        writer.WriteArrayHeader(
+            budget is null ? 3
+            : level == FeatureLevel.First ? 6
+            : 7
+        );
         writer.Write(
             (command.Caller is null ? Format : FormatWithCaller) | (ReadsValues(command) ? ReadsValuesFlag : 0)
         );
@@ -86,6 +101,10 @@ internal static class CommandWriter
             writer.WriteUInt64((ulong)date);
             writer.WriteUInt32((uint)own.Bytes);
             writer.WriteUInt64((ulong)own.MaxStateBytes);
+            if (level != FeatureLevel.First)
+            {
+                writer.Write(level);
+            }
         }
 
         writer.Flush();

@@ -11,8 +11,22 @@ namespace Loom.Store.Replica;
 /// committed.</param>
 internal sealed class FeatureGate(IRaftNode node, Func<CancellationToken, ValueTask> barrier)
 {
-    // The highest level seen so far. The level never falls, so a command up to this level needs no look-up.
-    private volatile int reached = FeatureLevel.First;
+    private volatile int committed = FeatureLevel.First;
+
+    /// <summary>The level that this replica knows to be committed, and which all members therefore support.</summary>
+    public int Level
+    {
+        get
+        {
+            // A status is too costly for each write. A configuration is cheap, but may not be committed yet.
+            if (node.Configuration.FeatureLevel != committed)
+            {
+                committed = node.Status.FeatureLevel;
+            }
+
+            return committed;
+        }
+    }
 
     /// <summary>Completes if the cluster's feature level allows the command, and throws otherwise.</summary>
     /// <exception cref="LoomException">FeatureNotSupported if the level is too low, or NoQuorum if it cannot be
@@ -20,7 +34,7 @@ internal sealed class FeatureGate(IRaftNode node, Func<CancellationToken, ValueT
     public ValueTask RequireAsync(Command command, CancellationToken cancellationToken)
     {
         int level = CommandTable.LevelOf(command.Kind);
-        if (level <= reached)
+        if (level <= Level)
         {
             return ValueTask.CompletedTask;
         }
@@ -30,17 +44,12 @@ internal sealed class FeatureGate(IRaftNode node, Func<CancellationToken, ValueT
 
     private async ValueTask LookUpAsync(int level, string what, CancellationToken cancellationToken)
     {
-        if (node.Status.FeatureLevel < level)
+        // The caller may have raised the level at another member a moment ago.
+        await barrier(cancellationToken).ConfigureAwait(false);
+        int known = Level;
+        if (known < level)
         {
-            // The caller may have raised the level at another member a moment ago.
-            await barrier(cancellationToken).ConfigureAwait(false);
-        }
-
-        int committed = node.Status.FeatureLevel;
-        reached = Math.Max(reached, committed);
-        if (committed < level)
-        {
-            throw NodeErrors.LevelTooLow(committed, level, what);
+            throw NodeErrors.LevelTooLow(known, level, what);
         }
     }
 }

@@ -524,7 +524,13 @@ internal sealed partial class StoreReplica
 
         // An expiry must not wait behind large writes, and the leader has only one under way.
         bool isFirstTry = !isLarge && command is not LeaseExpireCommand;
-        ReadOnlySpan<byte> payload = CommandWriter.Write(command, AgreedDate(), maintenance.WriteBudget, isFirstTry);
+        ReadOnlySpan<byte> payload = CommandWriter.Write(
+            command,
+            AgreedDate(),
+            maintenance.WriteBudget,
+            isFirstTry,
+            features.Level
+        );
         bytes = payload.Length - CommandWriter.TrailerBytes;
 
         // The size limit is meant for callers. A small limit must not keep leases from expiring.

@@ -48,6 +48,12 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     /// <inheritdoc cref="Commands.Command.Date"/>
     public long Date { get; set; }
 
+    /// <summary>
+    /// The feature level whose rules decide the entry. A rule that changes keeps its old behaviour below the level that
+    /// brings the change, because other members may still run the old version (rule T4).
+    /// </summary>
+    public int Level { get; set; }
+
     public long Revision => Batch.Revision;
 
     public long CompactRevision { get; private set; } = -1;
