@@ -36,6 +36,9 @@ internal sealed class Transcript : IDisposable
         reads = new LocalReads(machine);
     }
 
+    /// <summary>The entries that the transcript has applied so far.</summary>
+    public List<CommittedEntry> Entries { get; } = [];
+
     public void Dispose() => machine.Dispose();
 
     /// <summary>The text with the responses that the store gives now.</summary>
@@ -121,19 +124,11 @@ internal sealed class Transcript : IDisposable
     private ApplyResult Apply(Command command)
     {
         ApplyResult[] results = new ApplyResult[1];
-        machine.ApplyBatch(
-            [
-                new CommittedEntry(
-                    ++index,
-                    Term,
-                    time,
-                    EntryKind.Command,
-                    CommandWriter.Encode(command is AuthenticateCommand ? command : command with { Caller = caller() }),
-                    true
-                ),
-            ],
-            results
+        byte[] payload = CommandWriter.Encode(
+            command is AuthenticateCommand ? command : command with { Caller = caller() }
         );
+        Entries.Add(new CommittedEntry(++index, Term, time, EntryKind.Command, payload, true));
+        machine.ApplyBatch([Entries[^1]], results);
         return results[0];
     }
 

@@ -1,0 +1,88 @@
+using System.Globalization;
+using System.IO.Compression;
+using System.Text;
+using Loom.Raft;
+using Loom.Raft.Model;
+using Loom.Store.Apply;
+using Loom.Store.Commands;
+using Loom.Store.Mvcc;
+using Loom.Testing.Storage;
+
+namespace Loom.Store.Tests.Golden;
+
+/// <summary>One line of a golden log.</summary>
+/// <param name="Result">All that two members must agree on after the entry, as <see cref="GoldenLog.Apply"/> prints it.</param>
+/// <param name="ClusterTime">The entry's time, in nanoseconds.</param>
+/// <param name="Payload">The bytes of the command. A file has them compressed, since some are large and repetitive.</param>
+internal sealed record GoldenEntry(string Result, long ClusterTime, byte[] Payload)
+{
+    public static GoldenEntry Parse(string line)
+    {
+        string[] fields = line.Split(" | ");
+        using BrotliStream packed = new(
+            new MemoryStream(Convert.FromBase64String(fields[2])),
+            CompressionMode.Decompress
+        );
+        using MemoryStream payload = new();
+        packed.CopyTo(payload);
+        return new(fields[0], long.Parse(fields[1], CultureInfo.InvariantCulture), payload.ToArray());
+    }
+
+    public override string ToString()
+    {
+        byte[] packed = new byte[BrotliEncoder.GetMaxCompressedLength(Payload.Length)];
+        _ = BrotliEncoder.TryCompress(Payload, packed, out int length);
+        return FormattableString.Invariant($"{Result} | {ClusterTime} | {Convert.ToBase64String(packed, 0, length)}");
+    }
+}
+
+/// <summary>Applies commands to an empty store at one feature level, and notes the result of each.</summary>
+internal sealed class GoldenLog : IDisposable
+{
+    /// <summary>The term of all entries.</summary>
+    public const long Term = 1;
+
+    private const long FirstDate = 1_800_000_000_000;
+
+    private readonly LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
+
+    public GoldenLog() => machine.Open(default);
+
+    public List<GoldenEntry> Entries { get; } = [];
+
+    /// <summary>The cluster time of the next entries, in nanoseconds.</summary>
+    public long Time { get; set; }
+
+    public long Revision => machine.Revision;
+
+    public long AuthRevision => machine.Current.Auth.State.Revision;
+
+    public static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
+
+    public static PutOperation Put(string key, string value = "") => new(Utf8(key), Utf8(value));
+
+    public static DeleteOperation Delete(string prefix) => new(KeyRange.Prefix(prefix));
+
+    public void Add(Command command) =>
+        Apply(CommandWriter.Encode(command with { Date = FirstDate + Entries.Count, Level = FeatureLevel.Newest }));
+
+    /// <summary>Adds one transaction with these operations.</summary>
+    public void Add(params Operation[] operations) => Add(new TransactionCommand(new([], operations, [])));
+
+    /// <summary>Applies an encoded command, and returns its result.</summary>
+    /// <remarks>The work and the written bytes are in no hash. But they decide which later commands are refused.</remarks>
+    public string Apply(byte[] payload, bool wantsResult = false)
+    {
+        ApplyResult[] results = new ApplyResult[1];
+        machine.ApplyBatch([new(Entries.Count + 1, Term, Time, EntryKind.Command, payload, wantsResult)], results);
+        Outcome outcome = results[0].Outcome;
+        string code = outcome.Code == 0 ? "Applied" : ((LoomErrorCode)outcome.Code).ToString();
+        string result = FormattableString.Invariant(
+            $"{CommandWriter.KindOf(payload)} {code} branch={outcome.Branch} rev={outcome.Revision} extra={outcome.Extra} work={machine.LastWork} bytes={machine.Current.WrittenBytes} erased={machine.Current.EraseRevision} {results[0].Hash:x32}"
+        );
+        Entries.Add(new(result, Time, payload));
+        return result;
+    }
+
+    public void Dispose() => machine.Dispose();
+}

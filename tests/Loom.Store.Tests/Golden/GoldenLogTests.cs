@@ -1,0 +1,120 @@
+using System.Text.RegularExpressions;
+using Loom.Raft.Model;
+using Loom.Store.Commands;
+using Loom.Store.Model;
+using Loom.Store.State;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Golden;
+
+/// <summary>
+/// Goal: this build applies each entry as earlier builds did, so that they can share a cluster (rule T4). Method: it
+/// replays the bytes that those builds have written, and compares each result. README.md says what to do if one differs.
+/// </summary>
+internal sealed partial class GoldenLogTests
+{
+    private const string Advice =
+        "This build applies an entry differently than an earlier one, so a cluster with both would lose acknowledged writes. "
+        + "Do not edit the file. Keep the old behaviour, and put the new one behind a new feature level (StagedView.Level). "
+        + "tests/Loom.Store.Tests/Golden/README.md has the steps.";
+
+    // The decoder stops the first four before any rule. The others take thousands of entries, so their limits are pinned.
+    private static readonly string[] NotInLogs =
+    [
+        "InvalidSort",
+        "FeatureNotSupported",
+        "PermissionNotGiven",
+        "TooManyOperations",
+        "TooManyLeases",
+        "AuthLimitExceeded",
+    ];
+
+    private static string Folder => Path.Combine(TestRun.Repository, "tests", "Loom.Store.Tests", "Golden");
+
+    private static string NewestFolder => Path.Combine(Folder, $"level-{FeatureLevel.Newest}");
+
+    private static IEnumerable<string> Files =>
+        Directory
+            .EnumerateFiles(Folder, "*.txt", SearchOption.AllDirectories)
+            .Select(file => Path.GetRelativePath(Folder, file))
+            .Order(StringComparer.Ordinal);
+
+    [Test]
+    public void Each_entry_has_the_result_that_it_always_had(
+        [ValueSource(nameof(Files))] string file,
+        [Values] bool callerWaits
+    )
+    {
+        using GoldenLog log = new();
+        foreach (GoldenEntry entry in File.ReadLines(Path.Combine(Folder, file)).Select(GoldenEntry.Parse))
+        {
+            log.Time = entry.ClusterTime;
+            string result = log.Apply(entry.Payload, callerWaits);
+            Assert.That(result, Is.EqualTo(entry.Result), $"{file}, line {log.Entries.Count}. {Advice}");
+        }
+    }
+
+    [Test]
+    public void The_newest_level_has_each_command_and_each_refusal()
+    {
+        const string Fix = "Add a script for it, as tests/Loom.Store.Tests/Golden/README.md says.";
+        string[][] lines =
+        [
+            .. Directory.EnumerateFiles(NewestFolder).SelectMany(File.ReadLines).Select(line => line.Split(' ')),
+        ];
+        string sources = Path.Combine(TestRun.Repository, "src");
+        string[] refusals =
+        [
+            .. Directory
+                .EnumerateFiles(Path.Combine(sources, "Loom.Store", "Rules"))
+                .Append(Path.Combine(sources, "Loom.Core", "Model", "OperationChecks.cs"))
+                .SelectMany(file => ErrorCodes().Matches(File.ReadAllText(file)))
+                .Select(match => match.Value),
+        ];
+
+        Assert.That(refusals, Is.SupersetOf(NotInLogs), "the search finds the refusals");
+        Assert.That(refusals.Except(NotInLogs).Except(lines.Select(words => words[1])), Is.Empty, Fix);
+        Assert.That(
+            Enum.GetNames<CommandKind>().Except(lines.Where(words => words[1] == "Applied").Select(words => words[0])),
+            Is.Empty,
+            Fix
+        );
+    }
+
+    [TestCase(LeaseTable.MaxLeases, 500_000)]
+    [TestCase(LeaseTable.MaxForTimeToLive, 450_000)]
+    [TestCase(LeaseTable.ReservedLeases, 50_000)]
+    [TestCase(LeaseTable.MaxOwners, 10_000)]
+    [TestCase(AuthLimits.MaxUsers, 10_000)]
+    [TestCase(AuthLimits.MaxRoles, 10_000)]
+    [TestCase(AuthLimits.MaxRolesOfUser, 1_000)]
+    [TestCase(AuthLimits.MaxPermissions, 1_000)]
+    [TestCase(AuthLimits.MaxBytes, 8 << 20)]
+    [TestCase(OperationLimits.MaxOperations, 50_000)]
+    [TestCase(OperationLimits.MaxNesting, 128)]
+    public void A_limit_that_no_log_reaches_stays_as_it_is(int limit, int pinned) =>
+        Assert.That(limit, Is.EqualTo(pinned), Advice);
+
+    /// <summary>With LOOM_WRITE_GOLDEN=1, this writes the missing files. It never replaces one.</summary>
+    [Test]
+    public void Each_script_has_its_file()
+    {
+        foreach ((string name, Action<GoldenLog> script) in GoldenScripts.All)
+        {
+            string path = Path.Combine(NewestFolder, name + ".txt");
+            if (Environment.GetEnvironmentVariable("LOOM_WRITE_GOLDEN") == "1" && !File.Exists(path))
+            {
+                using GoldenLog log = new();
+                script(log);
+                Directory.CreateDirectory(NewestFolder);
+                File.WriteAllLines(path, log.Entries.Select(entry => entry.ToString()));
+            }
+
+            Assert.That(path, Does.Exist, "To write it, run this test with LOOM_WRITE_GOLDEN=1.");
+        }
+    }
+
+    [GeneratedRegex(@"(?<=LoomErrorCode\.)\w+")]
+    private static partial Regex ErrorCodes();
+}
