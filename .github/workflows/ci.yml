@@ -28,7 +28,7 @@ jobs:
         run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git libc6-dev libicu72 python3
       - uses: actions/checkout@v4
         with:
-          # The version comes from tags, and the tests of upgrades build older commits.
+          # The version comes from tags.
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-dotnet@v4

@@ -14,7 +14,16 @@ internal sealed class DemoTests
     [Category(Tier.Slow)]
     public async Task The_demo_loses_no_write_and_finishes_the_jobs_of_its_dead_datacenter()
     {
-        string[] command = NodeProgram.Command(NodeProgram.Today, "demo", "--for", "20s", "-o", "json");
+        string[] command = NodeProgram.Command(
+            NodeProgram.Today,
+            "demo",
+            "--for",
+            "20s",
+            "--wan",
+            "2ms,4ms,8ms",
+            "-o",
+            "json"
+        );
         using Process demo = Process.Start(
             new ProcessStartInfo(command[0], command[1..])
             {

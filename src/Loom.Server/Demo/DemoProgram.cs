@@ -100,6 +100,20 @@ internal static class DemoProgram
         return result!;
     }
 
+    private static string Summary(DemoResult result) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"""
+
+            The audit {(result.Passed ? "passed" : "FAILED")}.
+              Writes:   {result.Acknowledged} acknowledged, {result.Audit.Lost} of them lost. {result.Unknown} more had an unknown outcome.
+              Pause:    the longest time without a write was {result.LongestPauseMilliseconds:0} ms.
+              Reads:    {result.LinearizableReads.Checked} asked for the newest write, and {result.LinearizableReads.Stale} got an older one.
+              Jobs:     {result.Jobs.Finished} finished, {result.Jobs.Unfinished} did not. {result.Jobs.TakenOver} moved to another worker. {result.Jobs.WrongResults} steps are missing or done twice.
+              Replicas: {(result.Audit.ReplicasEqual ? "all six have the same data" : "their data DIFFERS")}.
+            """
+        );
+
     private static void Print(DemoOptions options, DemoResult result, TextWriter narration)
     {
         AuditResult audit = result.Audit;
@@ -111,18 +125,7 @@ internal static class DemoProgram
             );
         }
 
-        narration.WriteLine(
-            $"reads: {result.LinearizableReads.Checked} linearizable reads of the newest write, {result.LinearizableReads.Stale} stale"
-        );
-        narration.WriteLine(
-            $"jobs: {jobs.Finished} finished, {jobs.Unfinished} unfinished, {jobs.TakenOver} taken over, {jobs.RefusedWrites} writes of old workers refused, {jobs.WrongResults} steps missing or done twice"
-        );
-        narration.WriteLine(
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"audit {(result.Passed ? "passed" : "FAILED")}: {result.Acknowledged} acknowledged, {audit.Lost} lost, longest pause {result.LongestPauseMilliseconds:0} ms, {result.Unknown} with unknown outcome, {result.LocalReads} local reads; {(audit.ReplicasEqual ? $"all six replicas equal at revision {audit.Revision} (hash {audit.Hash:x8})" : "replicas DIFFER")}"
-            )
-        );
+        narration.WriteLine(Summary(result));
         if (options.Json)
         {
             Console.Out.WriteLine(

@@ -25,21 +25,22 @@ internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
     /// </summary>
     private static readonly TimeSpan Counted = TimeSpan.FromMilliseconds(800);
 
-    public async Task<IReadOnlyList<ReadTime>> RunAsync(bool hasWan, CancellationToken token)
+    public async Task<IReadOnlyList<ReadTime>> RunAsync(CancellationToken token)
     {
         view.Event("timing linearizable reads, first without read leases and then with them");
-        if (!hasWan)
-        {
-            view.Event("for the distances of real datacenters, run: loom demo --wan 20ms,40ms,80ms");
-        }
-
         DemoNode[] voters = [.. cluster.Nodes.Where(node => !node.IsStandby)];
         double[] without = await Task.WhenAll(voters.Select(node => MedianAsync(node, token)));
-        ChangeSettingRequest on = new() { Name = "read-leases", Value = "on" };
-        await voters[0]
-            .CallAsync((invoker, options) => new Cluster.ClusterClient(invoker).ChangeSettingAsync(on, options), token);
+        await TurnLeasesOnAsync(token);
         double[] with = await Task.WhenAll(voters.Select(node => MedianAsync(node, token)));
         return [.. voters.Select((node, i) => new ReadTime(node.Datacenter, without[i], with[i]))];
+    }
+
+    public async Task TurnLeasesOnAsync(CancellationToken token)
+    {
+        ChangeSettingRequest on = new() { Name = "read-leases", Value = "on" };
+        await cluster
+            .Nodes[0]
+            .CallAsync((invoker, options) => new Cluster.ClusterClient(invoker).ChangeSettingAsync(on, options), token);
     }
 
     private static async Task<double> MedianAsync(DemoNode node, CancellationToken token)

@@ -27,6 +27,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
     private double slowestCaller;
     private volatile bool paused;
     private volatile bool quit;
+    private volatile bool hasTrafficEnded;
 
     /// <summary>
     /// Runs the demo's script of traffic and failures to its end, or until the user presses the quit key, and then
@@ -45,11 +46,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             view.Event($"for more time to watch, run: loom demo --for {LeisurelySeconds}s");
         }
 
-        phase = "timing reads";
-        IReadOnlyList<ReadTime> readTimes = await new DemoReadTimes(cluster, view).RunAsync(
-            options.Wan.Count > 0,
-            token
-        );
+        IReadOnlyList<ReadTime> readTimes = await MakeReadsLocalAsync(token);
         clock.Start();
         foreach (string datacenter in DemoCluster.Datacenters)
         {
@@ -109,6 +106,20 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
                 quit = true;
                 break;
         }
+    }
+
+    /// <summary>Turns read leases on. It times reads only with simulated distances, since leases save nothing else.</summary>
+    private async Task<IReadOnlyList<ReadTime>> MakeReadsLocalAsync(CancellationToken token)
+    {
+        DemoReadTimes reads = new(cluster, view);
+        if (options.Wan.Count > 0)
+        {
+            return await reads.RunAsync(token);
+        }
+
+        view.Event("for the distances of real datacenters, run: loom demo --wan 20ms,40ms,80ms");
+        await reads.TurnLeasesOnAsync(token);
+        return [];
     }
 
     private async Task<string?> ScriptAsync(DemoPage page, CancellationToken token)
@@ -185,6 +196,8 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
     private async Task StopTrafficAsync(CancellationTokenSource traffic, Task working)
     {
         phase = "stopping traffic";
+        hasTrafficEnded = true;
+        view.Event("the traffic ends here. The remaining jobs finish, and then the demo checks every replica");
         Pause(false);
         foreach (string datacenter in DemoCluster.Datacenters)
         {
@@ -272,6 +285,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
                     ReadsPerSecond = readRate,
                     LongestPauseMilliseconds = ledger.LongestPauseMilliseconds,
                     Paused = paused,
+                    HasTrafficEnded = hasTrafficEnded,
                 }
             );
             await Task.Delay(250, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -25,6 +25,9 @@ internal sealed record DemoView
 
     public bool Paused { get; init; }
 
+    /// <summary>Whether the demo has ended its traffic. A rate of zero is then no outage.</summary>
+    public bool HasTrafficEnded { get; init; }
+
     public long MaxApplied => Nodes.Max(n => n.Status?.AppliedIndex ?? 0);
 }
 

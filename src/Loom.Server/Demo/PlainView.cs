@@ -20,6 +20,12 @@ internal sealed class PlainView(TextWriter writer) : IDemoView
         }
 
         nextLine = picture.Elapsed + TimeSpan.FromSeconds(2);
+        if (picture.HasTrafficEnded)
+        {
+            writer.WriteLine(FormattableString.Invariant($"{picture.Elapsed.TotalSeconds, 5:0.0} s  {picture.Phase}"));
+            return;
+        }
+
         NodeView? leader = picture.Nodes.FirstOrDefault(n => n.Status?.Role == ReplicaRoleText.Of(ReplicaRole.Leader));
         string down = string.Join(' ', picture.Nodes.Where(n => !n.IsRunning).Select(n => n.Datacenter).Distinct());
         writer.WriteLine(
