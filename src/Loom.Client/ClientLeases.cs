@@ -1,6 +1,6 @@
 using Loom.Client.Calls;
 using Loom.Client.Protos;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client;

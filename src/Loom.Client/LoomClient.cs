@@ -7,9 +7,9 @@ using Loom.Client.Connections;
 using Loom.Client.Options;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
-using Loom.Store.Diagnostics;
-using Loom.Store.Model;
-using Loom.Store.Transactions;
+using Loom.Core.Diagnostics;
+using Loom.Core.Model;
+using Loom.Core.Transactions;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom;

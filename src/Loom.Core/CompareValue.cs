@@ -1,7 +1,7 @@
 #pragma warning disable CS0660, CS0661
 
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.LowLevel;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
-using Loom.Store.Diagnostics;
-using Loom.Store.Model;
+using Loom.Core.Diagnostics;
+using Loom.Core.Model;
 
 namespace Loom;
 

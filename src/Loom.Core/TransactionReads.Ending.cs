@@ -1,5 +1,5 @@
 using System.Runtime.ExceptionServices;
-using Loom.Store.Transactions;
+using Loom.Core.Transactions;
 
 namespace Loom;
 

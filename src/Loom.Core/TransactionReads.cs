@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Loom.Store.Model;
-using Loom.Store.Transactions;
+using Loom.Core.Model;
+using Loom.Core.Transactions;
 
 namespace Loom;
 

@@ -14,7 +14,7 @@ internal sealed class WorkflowWalker(WorkflowCode code, SyntaxTree file, Action<
 {
     private readonly HashSet<IOperation> visited = [];
     private readonly HashSet<(string Rule, Location Place)> reported = [];
-    private readonly MemberRules members = new(code);
+    private readonly StepOnlyCalls members = new(code);
     private readonly Func<IOperation, IEnumerable<Diagnostic>>[] checks =
     [
         new TaskRules(code).Check,
@@ -33,7 +33,7 @@ internal sealed class WorkflowWalker(WorkflowCode code, SyntaxTree file, Action<
         new SkippedCleanUps(code).Check,
         new StepInputs(code).Check,
         new EarlyReads(code).Check,
-        new Conditions(code).Check,
+        new WaitConditions(code).Check,
     ];
 
     public void VisitFunction(IOperation function)

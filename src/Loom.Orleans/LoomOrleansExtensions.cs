@@ -103,7 +103,7 @@ public static class LoomOrleansExtensions
             string serviceId = provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
             return new StoreGrainStorage(
                 provider.GetRequiredKeyedService<ILoomStore>(options.StoreName),
-                $"{options.Prefix}{KeyText.Escape(serviceId)}/grains/{KeyText.Escape(name)}/",
+                $"{options.Prefix}{OrleansKeys.Escape(serviceId)}/grains/{OrleansKeys.Escape(name)}/",
                 options.GrainStorageSerializer,
                 provider.GetRequiredService<IActivatorProvider>()
             );

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.State;
 
 namespace Loom.Administration;

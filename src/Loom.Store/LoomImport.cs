@@ -1,6 +1,7 @@
+using Loom.Core.Commands;
+using Loom.Core.Model;
 using Loom.Store.Access;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 using Loom.Store.State;

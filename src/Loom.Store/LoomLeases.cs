@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Apply;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Loom.Core.Model;
 using Loom.Store.Access;
 using Loom.Store.Model;
 using Loom.Store.Reads;

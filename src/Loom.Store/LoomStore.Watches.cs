@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
+using Loom.Core.Model;
+using Loom.Core.Transactions;
 using Loom.Store.Access;
 using Loom.Store.Apply;
-using Loom.Store.Model;
-using Loom.Store.Transactions;
 using Loom.Store.Watch;
 
 namespace Loom;

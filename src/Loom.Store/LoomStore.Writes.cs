@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;

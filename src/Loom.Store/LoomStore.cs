@@ -1,8 +1,9 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
+using Loom.Core.Diagnostics;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Access;
-using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 using Loom.Store.Replica;
 using Loom.Store.State;

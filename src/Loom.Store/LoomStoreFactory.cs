@@ -1,4 +1,5 @@
 using System.Numerics;
+using Loom.Core.Diagnostics;
 using Loom.Platform;
 using Loom.Platform.Tls;
 using Loom.Raft;

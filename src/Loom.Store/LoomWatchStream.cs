@@ -1,5 +1,5 @@
+using Loom.Core.Model;
 using Loom.Store.Access;
-using Loom.Store.Model;
 using Loom.Store.Watch;
 
 namespace Loom;

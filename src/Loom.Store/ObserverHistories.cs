@@ -1,7 +1,7 @@
+using Loom.Core.Diagnostics;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Store.Apply;
-using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom;

@@ -1,5 +1,5 @@
-using Loom.Store.Model;
-using Loom.Store.Shapes;
+using Loom.Core.Model;
+using Loom.Core.Shapes;
 using Loom.Testing.Cluster;
 
 namespace Loom.Testing;

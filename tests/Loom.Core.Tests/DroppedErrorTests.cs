@@ -1,5 +1,5 @@
+using Loom.Core.Diagnostics;
 using Loom.Core.Tests.Records;
-using Loom.Store.Diagnostics;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;

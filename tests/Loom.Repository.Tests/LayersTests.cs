@@ -98,6 +98,23 @@ public sealed class LayersTests
         );
     }
 
+    /// <summary>A stack trace and an editor's search show only the name of a file.</summary>
+    [Test]
+    public void No_two_sources_have_one_name() =>
+        Assert.That(
+            Directory
+                .GetFiles(Path.Combine(TestRun.Repository, "src"), "*.cs", SearchOption.AllDirectories)
+                .Select(Path.GetFileName),
+            Is.Unique
+        );
+
+    [Test]
+    public void A_stack_trace_of_a_client_names_no_package_that_it_lacks() =>
+        Assert.That(
+            typeof(ILoomStore).Assembly.GetTypes().Select(type => type.FullName),
+            Has.None.StartWith("Loom.Store.")
+        );
+
     private static string[] ShippedWith(string project)
     {
         string path = Path.Combine(TestRun.Repository, "src", project, "packages.lock.json");

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
+using Loom.Core.Model;
 using Loom.Scenarios.Processes;
-using Loom.Store.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -74,7 +74,7 @@ internal sealed class DisposedStoreTests
     {
         LoomStore store = ImmediateNode.OpenStore();
         FakeTimeProvider time = new();
-        await using Store.Locks.RenewedLease lease = await Store.Locks.RenewedLease.GrantAsync(
+        await using Loom.Core.Locks.RenewedLease lease = await Loom.Core.Locks.RenewedLease.GrantAsync(
             store,
             Timeout,
             time,

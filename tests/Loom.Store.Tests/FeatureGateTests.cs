@@ -1,3 +1,4 @@
+using Loom.Core.Commands;
 using Loom.Raft.Model;
 using Loom.Store.Apply;
 using Loom.Store.Commands;

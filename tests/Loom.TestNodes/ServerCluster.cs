@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.TestSupport;
 
 namespace Loom.TestNodes;

@@ -1,4 +1,4 @@
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
 using NUnit.Framework;
 using NUnit.Framework.Interfaces;
 using NUnit.Framework.Internal;

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Diagnostics.Metrics;
 using System.Text.Json;
-using Loom.Store.Diagnostics;
-using Loom.Store.Model;
+using Loom.Core.Diagnostics;
+using Loom.Core.Model;
 
 namespace Loom.TestSupport;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
 using NUnit.Framework;
 
 namespace Loom.TestSupport;

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
 using Loom.AspNetCore.Records;
+using Loom.Core.Subscriptions;
 using Loom.Jobs;
 using Loom.Store.Inspection;
-using Loom.Store.Subscriptions;
 
 namespace Loom.AspNetCore.Admin;
 

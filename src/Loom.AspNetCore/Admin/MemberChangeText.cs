@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos.Admin;
+using Loom.Core.Options;
 using Loom.Raft;
 using Loom.Store.Options;
 using MemberChange = Loom.Client.Protos.Admin.MemberChange;

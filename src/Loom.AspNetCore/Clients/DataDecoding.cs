@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Admission;
+using Loom.Core.Commands;
 using Loom.Raft.Model;
-using Loom.Store.Commands;
 
 namespace Loom.AspNetCore.Clients;
 

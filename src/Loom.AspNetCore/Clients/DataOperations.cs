@@ -2,7 +2,7 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.Store.Replica;
 using Wire = Loom.Client.Protos.Etcd;
 

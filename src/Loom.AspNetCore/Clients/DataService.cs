@@ -5,9 +5,9 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Raft.Model;
-using Loom.Store.Model;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;

@@ -2,7 +2,7 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;

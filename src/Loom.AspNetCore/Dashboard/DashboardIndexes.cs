@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Records;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.AspNetCore.Dashboard;
 

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Records;
-using Loom.Store.Model;
-using Loom.Store.Records;
-using Loom.Store.Shapes;
-using Loom.Store.Subscriptions;
+using Loom.Core.Model;
+using Loom.Core.Records;
+using Loom.Core.Shapes;
+using Loom.Core.Subscriptions;
 
 namespace Loom.AspNetCore.Dashboard;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Records;
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 
 namespace Loom.AspNetCore.Dashboard;
 

@@ -1,4 +1,5 @@
 using Loom.AspNetCore.Admin;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Inspection;
 using Loom.Store.Model;

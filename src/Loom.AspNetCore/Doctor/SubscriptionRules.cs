@@ -1,4 +1,4 @@
-using Loom.Store.Subscriptions;
+using Loom.Core.Subscriptions;
 
 namespace Loom.AspNetCore.Doctor;
 

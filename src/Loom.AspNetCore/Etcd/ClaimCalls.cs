@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.AspNetCore.Etcd;
 

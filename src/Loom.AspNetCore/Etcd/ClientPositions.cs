@@ -2,8 +2,8 @@ using System.Globalization;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Translation;
+using Loom.Core.Model;
 using Loom.Raft.Model;
-using Loom.Store.Model;
 using Microsoft.Extensions.Primitives;
 
 namespace Loom.AspNetCore.Etcd;

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Core.Options;
 using Loom.Raft;
 using Loom.Store.Options;
 using Wire = Loom.Client.Protos.Etcd;

@@ -6,7 +6,7 @@ using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Translation;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.AspNetCore.Etcd;
 

@@ -1,6 +1,6 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.Store.Mvcc;
 using Wire = Loom.Client.Protos.Etcd;
 

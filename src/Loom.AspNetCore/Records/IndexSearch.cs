@@ -1,6 +1,6 @@
 using System.Text;
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 
 namespace Loom.AspNetCore.Records;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom.AspNetCore.Records;
 

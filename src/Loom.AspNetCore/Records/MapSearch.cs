@@ -1,6 +1,6 @@
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.Jobs;
-using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.AspNetCore.Records;
 

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 
 namespace Loom.AspNetCore.Records;
 

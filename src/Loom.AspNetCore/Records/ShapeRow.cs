@@ -1,4 +1,4 @@
-using Loom.Store.Shapes;
+using Loom.Core.Shapes;
 
 namespace Loom.AspNetCore.Records;
 

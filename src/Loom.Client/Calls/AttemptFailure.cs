@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Translation;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Client.Calls;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using Loom.Client.Connections;
 using Loom.Client.Options;
-using Loom.Store.Diagnostics;
-using Loom.Store.Model;
+using Loom.Core.Diagnostics;
+using Loom.Core.Model;
 
 namespace Loom.Client.Calls;
 

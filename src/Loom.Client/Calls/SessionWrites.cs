@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Client.Calls;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Client.Connections;
 

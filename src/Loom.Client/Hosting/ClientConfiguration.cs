@@ -1,7 +1,7 @@
-using Loom.Store.Hosting;
+using Loom.Core.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
-using static Loom.Store.Hosting.ConfigurationValues;
+using static Loom.Core.Hosting.ConfigurationValues;
 
 namespace Loom.Client.Hosting;
 

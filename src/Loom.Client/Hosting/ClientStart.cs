@@ -1,4 +1,4 @@
-using Loom.Store.Hosting;
+using Loom.Core.Hosting;
 using Microsoft.Extensions.Hosting;
 
 namespace Loom.Client.Hosting;

@@ -1,6 +1,6 @@
 using Loom;
 using Loom.Client.Hosting;
-using Loom.Store.Hosting;
+using Loom.Core.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;

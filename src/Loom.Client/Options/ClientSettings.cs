@@ -1,8 +1,8 @@
 using System.Net.Security;
 using System.Text.Json;
+using Loom.Core.Diagnostics;
 using Loom.Platform;
 using Loom.Platform.Tls;
-using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Grpc.Core;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Client.Translation;
 

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Loom.Client.Protos;
-using Loom.Store.Commands;
+using Loom.Core.Commands;
 
 namespace Loom.Client.Translation;
 

@@ -1,7 +1,7 @@
 using System.Buffers;
 using MessagePack;
 
-namespace Loom.Store.Commands;
+namespace Loom.Core.Commands;
 
 /// <summary>
 /// Reads the fields of which commands and operations are made. A flag, a choice or a further field that this version

@@ -1,4 +1,4 @@
-namespace Loom.Store.Commands;
+namespace Loom.Core.Commands;
 
 /// <summary>Reports a payload that this version of Loom cannot decode.</summary>
 /// <remarks>

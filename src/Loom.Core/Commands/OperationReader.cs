@@ -1,8 +1,8 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 using MessagePack;
-using static Loom.Store.Commands.CommandFields;
+using static Loom.Core.Commands.CommandFields;
 
-namespace Loom.Store.Commands;
+namespace Loom.Core.Commands;
 
 /// <summary>
 /// Decodes operations, from a client's request or from a log entry. <see cref="OperationWriter"/> describes the format.

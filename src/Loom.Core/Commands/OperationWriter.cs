@@ -1,8 +1,8 @@
 using System.Buffers;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using MessagePack;
 
-namespace Loom.Store.Commands;
+namespace Loom.Core.Commands;
 
 /// <summary>
 /// Encodes operations as MessagePack. A client sends the same bytes that the log stores, so a new flag or field is added

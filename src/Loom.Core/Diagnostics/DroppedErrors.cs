@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Diagnostics;
+namespace Loom.Core.Diagnostics;
 
 /// <summary>
 /// Takes the errors that code does not pass on, because its work is optional or is retried later. Most of them only

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Diagnostics;
+namespace Loom.Core.Diagnostics;
 
 /// <summary>
 /// The ids of the store's log events (docs/reference/logging.md). Users filter by id, so never change one.

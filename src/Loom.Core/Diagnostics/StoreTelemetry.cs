@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Loom.Store.Diagnostics;
+namespace Loom.Core.Diagnostics;
 
 /// <summary>The name under which replicas, clients and their workers publish metrics and tracing spans.</summary>
 internal static class StoreTelemetry

@@ -1,7 +1,7 @@
-using Loom.Store.Options;
+using Loom.Core.Options;
 using Microsoft.Extensions.Configuration;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// Lists the keys that a section of configuration may have, and what each one sets. Any other key is an error, because

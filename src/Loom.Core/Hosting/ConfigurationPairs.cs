@@ -1,7 +1,7 @@
 using System.Text;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// Holds the store's keys and values under a prefix, and turns them into configuration settings. It is not thread-safe.

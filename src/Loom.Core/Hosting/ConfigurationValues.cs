@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Net.Security;
 using System.Security.Authentication;
+using Loom.Core.Options;
 using Loom.Platform;
-using Loom.Store.Options;
 using Microsoft.Extensions.Configuration;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// Reads values of configuration as an operator writes them: <c>5s</c> or <c>00:00:05</c>, lists with commas or as

@@ -1,10 +1,10 @@
-using Loom.Store.Diagnostics;
-using Loom.Store.Records;
-using Loom.Store.Shapes;
+using Loom.Core.Diagnostics;
+using Loom.Core.Records;
+using Loom.Core.Shapes;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// Checks the classes of the maps that a host has declared on one store, and then runs an <see cref="IndexDeployment"/> for each.

@@ -1,4 +1,4 @@
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// A store that its host opens after it has made the services. Workers and leader services wait for it.

@@ -1,10 +1,10 @@
-using Loom.Store.Diagnostics;
-using Loom.Store.Locks;
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Diagnostics;
+using Loom.Core.Locks;
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>Brings the store's indexes in line with one declared map, after the host has started (rule X7).</summary>
 /// <remarks>

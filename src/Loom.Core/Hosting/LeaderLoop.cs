@@ -1,9 +1,9 @@
 using System.Runtime.ExceptionServices;
 using System.Text;
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// Runs work in only one process at a time: it stands for election, does the work while it is the leader, and then

@@ -1,10 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// Runs an <c>ILeaderService</c> in a host, and makes a new instance of it each time that this process is elected. It

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Hosting;
-using Loom.Store.Records;
+using Loom.Core.Hosting;
+using Loom.Core.Records;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

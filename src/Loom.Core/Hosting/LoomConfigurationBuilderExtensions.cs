@@ -1,6 +1,6 @@
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
 using Loom;
-using Loom.Store.Hosting;
+using Loom.Core.Hosting;
 
 namespace Microsoft.Extensions.Configuration;
 

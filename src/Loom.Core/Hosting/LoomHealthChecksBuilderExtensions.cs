@@ -1,5 +1,5 @@
 using Loom;
-using Loom.Store.Hosting;
+using Loom.Core.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them

@@ -1,7 +1,7 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Microsoft.Extensions.Configuration;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// Provides configuration from keys of the store. It reads them from the local replica, and then follows them with a

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// The source of configuration from the store. Each build creates a provider, and providers that are created before the

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Loom.Store.Hosting;
+namespace Loom.Core.Hosting;
 
 /// <summary>
 /// Turns the name of a store into the key of its services in a host, and reserves each name for one store.

@@ -1,10 +1,10 @@
 using System.Text;
-using Loom.Store.Diagnostics;
-using Loom.Store.Model;
+using Loom.Core.Diagnostics;
+using Loom.Core.Model;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Loom.Store.Locks;
+namespace Loom.Core.Locks;
 
 /// <summary>
 /// Acquires a lock or wins an election: it grants a lease, puts a claim into the lock's queue, and waits until that

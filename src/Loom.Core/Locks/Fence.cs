@@ -1,7 +1,7 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 using static Loom.LowLevel.Conditions;
 
-namespace Loom.Store.Locks;
+namespace Loom.Core.Locks;
 
 /// <summary>
 /// Wraps a transaction so that it applies only while a lock's claim exists, and unwraps the response (rule F1).

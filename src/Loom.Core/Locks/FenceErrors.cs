@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Loom.Store.Locks;
+namespace Loom.Core.Locks;
 
 /// <summary>
 /// Creates the errors about locks and fenced writes. Each message gives the code, the cause, the outcome and the fix,

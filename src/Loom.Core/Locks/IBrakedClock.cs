@@ -1,4 +1,4 @@
-namespace Loom.Store.Locks;
+namespace Loom.Core.Locks;
 
 /// <summary>
 /// A clock that a test moves (Loom.Testing). Such a clock could advance by an hour before the thread of a lease's

@@ -1,4 +1,4 @@
-namespace Loom.Store.Locks;
+namespace Loom.Core.Locks;
 
 /// <summary>
 /// Marks the synchronization context of code that may never be continued, which is a workflow outside of its steps.

@@ -1,6 +1,6 @@
 using System.Text;
-using Loom.Store.Diagnostics;
-using Loom.Store.Locks;
+using Loom.Core.Diagnostics;
+using Loom.Core.Locks;
 using Microsoft.Extensions.Logging;
 
 namespace Loom;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Loom.Store.Locks;
-using Loom.Store.Model;
+using Loom.Core.Locks;
+using Loom.Core.Model;
 using static Loom.LowLevel.Conditions;
 
 namespace Loom;

@@ -1,4 +1,4 @@
-using Loom.Store.Locks;
+using Loom.Core.Locks;
 
 namespace Loom;
 

@@ -1,4 +1,4 @@
-namespace Loom.Store.Locks;
+namespace Loom.Core.Locks;
 
 /// <summary>
 /// Remembers which locks the calling code and its callers have taken, so that code which waits for its own lock gets an

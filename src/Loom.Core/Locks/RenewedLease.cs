@@ -1,6 +1,6 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Locks;
+namespace Loom.Core.Locks;
 
 /// <summary>A lease that renews itself, and signals when it is lost.</summary>
 /// <remarks>

@@ -1,7 +1,7 @@
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Locks;
+namespace Loom.Core.Locks;
 
 /// <summary>Keeps a worker or a subscription waiting while its cluster is paused after a restore (rule H6).</summary>
 internal static class RestorePause

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>The part of <see cref="ErrorTable"/> that is about users, roles and tokens.</summary>
 internal static class AuthErrorTable

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// The limits on users and roles. All users and roles are in every checkpoint and snapshot, whose description is read

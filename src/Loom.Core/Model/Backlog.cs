@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Keeps a reserve of the quota for the work that Loom's packages store under the prefix <c>loom/</c> (rule J5).

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// What a transaction does to stored work, which decides how much of the quota it may fill (<see cref="Backlog"/>). A

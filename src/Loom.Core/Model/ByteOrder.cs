@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>Compares keys as sequences of unsigned bytes, which is the only order of keys in Loom (rule T4).</summary>
 internal sealed class ByteOrder : IComparer<ReadOnlyMemory<byte>>

@@ -1,7 +1,7 @@
 using System.Text;
 using Loom.Platform;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Helpers for keys and values as bytes. Record types hash their content with it, because the default equality of

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// The date at the start of a value that is put with <see cref="PutOperation.StampsDate"/>: milliseconds since 1970, in

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Every error code with its cause and what to do. Exceptions, the command line and docs/reference/errors.md are made

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>Changes case and trims text for indexes, with tables that no update of a machine changes.</summary>
 /// <remarks>

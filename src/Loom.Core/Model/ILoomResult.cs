@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Marks what a call of Loom returns around a value, such as a <see cref="KeyValue"/>. A put refuses these types,

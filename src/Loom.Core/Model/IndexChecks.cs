@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>The part of <see cref="OperationChecks"/> for requests that name secondary indexes.</summary>
 internal static class IndexChecks

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>What an <see cref="IndexOperation"/> does. These numbers are stored in the log.</summary>
 internal enum IndexAction : byte

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>Says which values a record has in an index. It is the translation of the lambdas of <c>AddIndex</c>.</summary>
 /// <param name="Parts">The indexed value, or the parts of its tuple. A single part that is null gives no entry.</param>

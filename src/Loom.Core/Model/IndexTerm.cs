@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>What an <see cref="IndexTerm"/> computes. The names are stored, and their meanings must never change.</summary>
 internal enum TermKind

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>The values that one record has in one index, each as <c>KeyFormat</c> writes it.</summary>
 internal sealed record IndexValues(IReadOnlyList<ReadOnlyMemory<byte>> Values)

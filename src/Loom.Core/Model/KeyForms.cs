@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// The names of the ways in which a part of a key is written (<see cref="KeyPart"/>). The definition of an index stores

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>Encodes one part of a key as text whose UTF-8 bytes sort like the values, and decodes it.</summary>
 /// <remarks>

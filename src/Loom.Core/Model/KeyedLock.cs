@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// An asynchronous lock for each key. For example, it lets one caller reserve a block of ids while the other callers

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// What every member learns from the log about a login token that was issued. Neither the log nor this record holds the

@@ -1,6 +1,6 @@
 using Loom.Platform;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>Creates the ids of leases.</summary>
 /// <remarks>

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// How a lease that Loom takes for itself differs from a lease of etcd. The values are in the log and in snapshots.

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Enumerates a list of a transaction without allocating an enumerator. That matters because each member walks each

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom;
 

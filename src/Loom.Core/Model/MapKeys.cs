@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>The role that some bytes would have in a map, by their shape. Only the catalog gives a map any effect.</summary>
 internal enum MapPart

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Finds the faults that make an operation invalid whatever the store holds, such as an empty key. Clients, members and

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// How large a transaction may be. These bounds are the same on every member, because apply checks them too. etcd's

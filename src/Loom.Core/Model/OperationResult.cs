@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.LowLevel;
 

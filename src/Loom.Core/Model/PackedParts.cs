@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Enumerates a sequence of byte strings, each of which is stored after its 16-bit length. It copies nothing.

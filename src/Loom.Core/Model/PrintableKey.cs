@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>Formats a key as printable text, for a message or a record.</summary>
 internal static class PrintableKey

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>What the range of a query or a condition selects. etcd's API knows only keys.</summary>
 internal enum RangeSource : byte

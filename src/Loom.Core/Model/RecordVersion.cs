@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Adds and removes the version that is stored before a record's value: the byte C1, <c>loom-version </c>, the number

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Turns the store's refusals into the exceptions that callers get. Each message gives the code, the cause, the outcome

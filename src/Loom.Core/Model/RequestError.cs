@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>Why a request can never work, found from the request alone.</summary>
 /// <param name="Code">What is wrong.</param>

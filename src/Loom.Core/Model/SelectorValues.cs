@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>Converts the single values with which the selector of an index computes: from JSON or a key, and to text.</summary>
 /// <remarks>

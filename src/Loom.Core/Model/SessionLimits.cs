@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// The limits on which a client and its server agree for the client's session, which makes a retried write apply only

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Stands for one unbroken sequence of a store's revisions, and signals when that sequence ends, as after a restore

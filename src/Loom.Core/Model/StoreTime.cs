@@ -1,6 +1,6 @@
 using Loom.Platform;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// A time provider with the system's timestamps and timers, but with the date that the members agree on (rule T6).

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>An index as a read of the store's catalog describes it.</summary>
 /// <param name="Id">Its <see cref="IndexDefinition.Id"/>.</param>

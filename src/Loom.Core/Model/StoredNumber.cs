@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Encodes a counter as decimal text, which is also the JSON of the number. Every member parses it alike (rule T4).

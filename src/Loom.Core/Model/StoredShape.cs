@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Builds the requests that read and replace the shape of a map, which says what members its records store (rule X8). To the

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Packs the transactions of a commit group into one log entry, and unpacks their outcome (rule X4). Each was built on

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// A request about a place in the queue of turns, in which processes wait to change the same keys (rule X5). It travels

@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// What a transaction does with its process's place in the cluster's queue of processes that wait to write the same

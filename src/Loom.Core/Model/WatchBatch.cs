@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom;
 

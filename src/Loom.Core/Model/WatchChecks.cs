@@ -1,4 +1,4 @@
-namespace Loom.Store.Model;
+namespace Loom.Core.Model;
 
 /// <summary>
 /// Refuses a watch that is invalid whatever the store holds: one of an empty range, or from a negative revision.

@@ -1,6 +1,6 @@
 using System.Net.Security;
 
-namespace Loom.Store.Options;
+namespace Loom.Core.Options;
 
 /// <summary>
 /// Parses the names of TLS cipher suites: those of the standard, and Go's two short ones, which hardened configurations

@@ -1,4 +1,4 @@
-namespace Loom.Store.Options;
+namespace Loom.Core.Options;
 
 /// <summary>
 /// Reports a setting that cannot work. The message names one problem, and <see cref="Fix"/> says what to do.

@@ -1,4 +1,4 @@
-namespace Loom.Store.Options;
+namespace Loom.Core.Options;
 
 /// <summary>Suggests a known word for a misspelt one, for a "did you mean" in a message.</summary>
 internal static class Spelling

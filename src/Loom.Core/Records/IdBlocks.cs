@@ -1,6 +1,6 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Serves <c>NextIdAsync</c> from memory. One increment of a key reserves a block of ids, which this process then hands

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Converts an id of the application's own type to the value under which it is stored, and back.</summary>
 internal sealed record IdConversion(Type ValueType, Func<object, object?> ToValue, Func<object, object> FromValue)

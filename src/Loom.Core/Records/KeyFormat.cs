@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Encodes keys or indexed values of one type as text whose UTF-8 bytes sort like the values.</summary>
 /// <remarks>

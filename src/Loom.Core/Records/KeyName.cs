@@ -1,4 +1,4 @@
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// The key of a record for an error message. Its prefix and its id are joined only if an error occurs, so a successful

@@ -1,7 +1,7 @@
-using Loom.Store.Shapes;
-using Loom.Store.Values;
+using Loom.Core.Shapes;
+using Loom.Core.Values;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Describes the key of a map.</summary>
 internal static class KeyShapes

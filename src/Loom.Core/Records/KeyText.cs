@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Converts keys between text and their UTF-8 bytes.</summary>
 internal static class KeyText

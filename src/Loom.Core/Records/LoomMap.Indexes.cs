@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom;
 

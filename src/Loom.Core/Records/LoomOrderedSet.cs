@@ -1,4 +1,4 @@
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom;
 

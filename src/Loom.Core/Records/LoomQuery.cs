@@ -1,6 +1,6 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom;
 

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom;
 

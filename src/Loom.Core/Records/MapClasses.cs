@@ -1,6 +1,6 @@
-using Loom.Store.Shapes;
+using Loom.Core.Shapes;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>A serializer that can describe what it stores. Only Loom's own can.</summary>
 internal interface IHasShape

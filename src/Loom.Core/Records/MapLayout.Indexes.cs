@@ -1,10 +1,10 @@
 using System.Linq.Expressions;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Loom.Store.Model;
-using Loom.Store.Values;
+using Loom.Core.Model;
+using Loom.Core.Values;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 // The indexed values of records. They always come from the stored JSON, and never from the application's objects.
 internal sealed partial class MapLayout<TKey, TValue>

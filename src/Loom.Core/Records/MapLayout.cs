@@ -1,6 +1,6 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Translates between the typed keys and values of a map and what the store keeps (<see cref="MapKeys"/>).

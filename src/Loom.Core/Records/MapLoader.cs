@@ -1,7 +1,7 @@
 using System.Globalization;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Runs one call of <c>LoadAsync</c>. It splits the records into transactions, and serializes the next batch while one

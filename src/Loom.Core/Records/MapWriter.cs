@@ -1,6 +1,6 @@
 using static Loom.LowLevel.Conditions;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Runs the writes of a map that are a transaction of their own, such as <c>PutAsync</c> and <c>DeleteAsync</c>.

@@ -1,4 +1,4 @@
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Builds the write of one record inside a transaction. The store maintains the index entries, so the old record is

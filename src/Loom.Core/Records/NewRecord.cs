@@ -1,6 +1,6 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>The new value of a record in a map, serialized and ready to be written.</summary>
 /// <param name="Bytes">What the map's serializer has written.</param>

@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using static Loom.LowLevel.Conditions;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Reads and writes typed values under plain keys, outside of a map. Each is one key, with the serializer's bytes as

@@ -1,6 +1,6 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Deletes the records of a query in one transaction, or in many.</summary>
 internal static class QueryDelete

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using Loom.Store.Diagnostics;
-using Loom.Store.Transactions;
+using Loom.Core.Diagnostics;
+using Loom.Core.Transactions;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Runs a query once: it reads a range of records, or a range of index entries and the records that they point to.

@@ -1,6 +1,6 @@
-using Loom.Store.Transactions;
+using Loom.Core.Transactions;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Sends the reads of records and queries to the store, or through a transaction on it. So the same code serves inside

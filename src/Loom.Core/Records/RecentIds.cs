@@ -1,4 +1,4 @@
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// The ids of the last records of a load, to find two records with one key. A load may be larger than memory, so the

@@ -1,7 +1,7 @@
-using Loom.Store.Model;
-using Loom.Store.Values;
+using Loom.Core.Model;
+using Loom.Core.Values;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Reads and writes the values of a map's records across versions. It upgrades an older record when it is read, and can

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Reads a range of keys of any size, in pages of bounded memory. The code calls each page a step.</summary>
 internal static class Scan

@@ -1,6 +1,6 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>What a query reads: a range of the records of a map, or of the entries of one of its indexes.</summary>
 /// <param name="Writer">Where a delete of these records goes.</param>

@@ -1,7 +1,7 @@
-using Loom.Store.Model;
-using Loom.Store.Shapes;
+using Loom.Core.Model;
+using Loom.Core.Shapes;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Compares the classes of a map with the shape in one store, and remembers the result (rule X8). Safe from any thread.</summary>
 /// <remarks>

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using Loom.Store.Locks;
-using Loom.Store.Shapes;
+using Loom.Core.Locks;
+using Loom.Core.Shapes;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Keeps one map object from using records that its classes do not fit (rule X8). Safe from any thread.</summary>
 /// <remarks>

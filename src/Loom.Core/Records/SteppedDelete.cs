@@ -1,7 +1,7 @@
 using System.Globalization;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Deletes any number of keys or records in steps, each of which is one write. A step that the store refuses for its

@@ -1,5 +1,5 @@
-using Loom.Store.Records;
-using Loom.Store.Transactions;
+using Loom.Core.Records;
+using Loom.Core.Transactions;
 
 namespace Loom.LowLevel;
 

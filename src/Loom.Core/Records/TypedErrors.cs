@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Creates the errors about typed records. Each message gives the code, the cause, the outcome and the fix, in that

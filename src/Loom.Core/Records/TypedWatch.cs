@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Turns the events of a watch into typed changes.</summary>
 /// <param name="readKey">Decodes the key of a stored record.</param>

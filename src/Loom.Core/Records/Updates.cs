@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Transactions;
+using Loom.Core.Transactions;
 
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>
 /// Builds updates. An update reads a value in a transaction, and replaces it with the result of a function. Unlike a

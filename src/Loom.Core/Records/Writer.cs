@@ -1,4 +1,4 @@
-namespace Loom.Store.Records;
+namespace Loom.Core.Records;
 
 /// <summary>Sends typed writes to the store, or through a fence on it.</summary>
 /// <param name="Keys">The store or the fence that takes the writes.</param>

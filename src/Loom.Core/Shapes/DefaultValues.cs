@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>Compares the defaults of a member, each as JSON. Classes may differ in them only while each record has the member.</summary>
 internal static class DefaultValues

@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Loom.Store.Values;
+using Loom.Core.Values;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>A place in a JSON record, as far as it decides what is stored there.</summary>
 /// <param name="Contract">How the serializer writes it.</param>

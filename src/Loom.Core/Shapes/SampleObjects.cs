@@ -4,9 +4,9 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Loom.Store.Values;
+using Loom.Core.Values;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>Measures what only running a class can tell: which defaults it gives an old record, and which fields are caches.</summary>
 /// <param name="owner">The class.</param>

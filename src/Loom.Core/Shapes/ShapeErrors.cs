@@ -1,7 +1,7 @@
 using System.Reflection;
-using Loom.Store.Values;
+using Loom.Core.Values;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>Creates the errors for a class that does not fit its map. <c>RefactoringTests</c> follows each piece of advice.</summary>
 /// <param name="map">The name of the map.</param>

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>The file that carries shapes from a cluster to a test: one JSON object, with the shape of each map under its name.</summary>
 internal static class ShapeFile

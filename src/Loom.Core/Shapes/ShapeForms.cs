@@ -1,4 +1,4 @@
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>The names of the forms in a <see cref="TypeShape"/>. A single value has the name of its type in .NET. They are stored.</summary>
 internal static class ShapeForms

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Values;
+using Loom.Core.Values;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>Decides whether a class may use records of a stored shape (rule X8).</summary>
 /// <remarks>

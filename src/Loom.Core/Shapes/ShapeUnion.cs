@@ -1,6 +1,6 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>
 /// Walks a stored shape and that of a class side by side, and builds the shape that the map has once this class has written too.

@@ -1,4 +1,4 @@
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>A place in a record that both the stored shape and the class of this process have.</summary>
 internal sealed record SharedPlace(string Path, TypeShape Stored, TypeShape Own)

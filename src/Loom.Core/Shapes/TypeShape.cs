@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Text.Json.Serialization;
 
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>What is stored at one place of a record: a single value, an enum, a collection or an object.</summary>
 /// <remarks>

@@ -1,4 +1,4 @@
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>Numbers the types that a description meets, and describes each of them once.</summary>
 /// <typeparam name="T">What stands for a type in the serializer.</typeparam>

@@ -1,4 +1,4 @@
-namespace Loom.Store.Shapes;
+namespace Loom.Core.Shapes;
 
 /// <summary>The shape of a map's key, or of its records in one version.</summary>
 /// <param name="Format">The serializer, such as <c>JSON</c>.</param>

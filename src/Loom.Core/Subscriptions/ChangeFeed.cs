@@ -1,4 +1,4 @@
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>
 /// A watch that reads one batch ahead. So a subscription can tell whether it has caught up, and can join the batches

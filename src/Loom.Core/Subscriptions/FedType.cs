@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Loom.Store.Shapes;
+using Loom.Core.Shapes;
 
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>
 /// The type as which a process feeds records to a subscription's target. The store keeps that of the last batch, and

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Subscriptions;
+using Loom.Core.Subscriptions;
 
 namespace Loom;
 

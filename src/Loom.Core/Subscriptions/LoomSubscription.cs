@@ -1,5 +1,5 @@
-using Loom.Store.Hosting;
-using Loom.Store.Subscriptions;
+using Loom.Core.Hosting;
+using Loom.Core.Subscriptions;
 using Microsoft.Extensions.Logging;
 
 namespace Loom;

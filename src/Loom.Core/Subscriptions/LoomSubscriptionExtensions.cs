@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Records;
-using Loom.Store.Subscriptions;
+using Loom.Core.Records;
+using Loom.Core.Subscriptions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;

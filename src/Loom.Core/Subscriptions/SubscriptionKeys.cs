@@ -1,6 +1,6 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>
 /// Where the store keeps a subscription. All lie under one root, so that a replica finds them before it compacts, and a

@@ -1,9 +1,9 @@
 using System.Globalization;
+using Loom.Core.Diagnostics;
 using Loom.Platform;
-using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>
 /// Keeps a subscription's progress while this process is elected to run it: it decides where to continue, records each

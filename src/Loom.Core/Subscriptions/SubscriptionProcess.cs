@@ -1,7 +1,7 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>
 /// Provides an instance of the application's subscription class for as long as <paramref name="use"/> runs.

@@ -1,8 +1,8 @@
-using Loom.Store.Diagnostics;
-using Loom.Store.Records;
+using Loom.Core.Diagnostics;
+using Loom.Core.Records;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>Reads the records of a map for a subscription, and refuses one that this process cannot read whole.</summary>
 internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> layout, SubscriptionProcess process)

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>Runs a subscription in a host, with an instance of its class and a scope for each batch.</summary>
 internal sealed class SubscriptionService(

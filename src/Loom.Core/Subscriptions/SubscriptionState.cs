@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>How far a subscription has brought the system that it keeps up to date, after one batch.</summary>
 /// <param name="Revision">All changes through this revision are delivered. During a copy, the revision that is

@@ -1,4 +1,4 @@
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>
 /// The state and the lag of a subscription, as one replica sees them. It is sent to <c>loom doctor</c> as JSON.

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Store.Locks;
+using Loom.Core.Locks;
 
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>
 /// Runs a subscription while this process is elected to do so. It delivers what is left of the initial copy of the map,

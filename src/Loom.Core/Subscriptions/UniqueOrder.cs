@@ -1,7 +1,7 @@
 using System.Text;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Subscriptions;
+namespace Loom.Core.Subscriptions;
 
 /// <summary>
 /// Orders the changes of each transaction so that a record gives up a unique value before another one takes it. The

@@ -1,6 +1,6 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>What the earlier transactions of a commit group do to the entries that one query reads (rule X4).</summary>
 /// <param name="written">All entries that those transactions remove from the query's index, and add to it.</param>

@@ -1,4 +1,4 @@
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>
 /// Holds the one object of each key that a run of a transaction's function has read or put, and finds the changes that

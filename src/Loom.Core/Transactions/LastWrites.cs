@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>Reduces the writes of a transaction's function to one write for each key.</summary>
 /// <remarks>

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>
 /// Counts the reads of one run of a transaction's function that are waiting, so that the commit can tell that an

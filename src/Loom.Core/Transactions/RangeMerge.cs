@@ -1,4 +1,4 @@
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>
 /// Plans one range read of a transaction's function: what to fetch from the store, and how to merge the response with

@@ -1,4 +1,4 @@
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>
 /// The point in a transaction's function at which a read started. The read sees the writes before that point, and no

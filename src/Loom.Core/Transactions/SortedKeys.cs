@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>An immutable set of keys, which finds those of a range without visiting the others.</summary>
 internal sealed class SortedKeys

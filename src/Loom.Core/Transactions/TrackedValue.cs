@@ -1,4 +1,4 @@
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>A typed value that a transaction's function has read or put, as the <see cref="IdentityMap"/> holds it.</summary>
 internal abstract class TrackedValue

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>
 /// Creates the errors for what a transaction's function must not do. Each message says what to do instead.

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>Holds the writes of one run of a transaction's function, in their order.</summary>
 /// <remarks>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
-namespace Loom.Store.Transactions;
+namespace Loom.Core.Transactions;
 
 /// <summary>
 /// The entries that uncommitted writes will make in one index. The store changes entries only at the commit, so a query

@@ -4,7 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>Keeps a <c>JsonSerializerContext</c> from storing computed properties, as <see cref="StateContract"/> does for reflection.</summary>
 internal static class ContextState

@@ -3,7 +3,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>
 /// Sets the fields of deserialized objects whose JSON has one certain list of members, and gives the missing fields their

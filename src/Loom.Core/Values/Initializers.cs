@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Reflection.Emit;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>Runs the field initializers of a class without the body of its constructor.</summary>
 /// <remarks>

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>Adapts System.Text.Json to the round-trip test of a value.</summary>
 /// <param name="writtenAs">The metadata that writes a value.</param>

@@ -1,4 +1,4 @@
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>
 /// Describes the first part of a value that would differ after the value is serialized and read back.

@@ -1,4 +1,4 @@
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>
 /// Why a part of a value would differ after it is serialized and read back. Each kind has its own advice in the error

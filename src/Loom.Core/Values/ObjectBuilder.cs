@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>
 /// Finishes an object from the members that were read for it. Usually it only sets the fields. If the JSON lacks a

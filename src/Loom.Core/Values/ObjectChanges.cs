@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>Finds out whether the application can change an object, and whether it has.</summary>
 internal static class ObjectChanges

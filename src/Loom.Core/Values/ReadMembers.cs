@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>
 /// The members that this thread has read for the objects that it is deserializing. System.Text.Json does not tell which

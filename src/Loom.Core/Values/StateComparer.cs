@@ -6,7 +6,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>
 /// Compares a value with the copy that was read back, field by field. It does not ask an application's <c>Equals</c>:

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>Tells the members of a JSON object that hold its state from those that only repeat it.</summary>
 internal static class StateMembers

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>The metadata of types by reflection, changed so that objects are stored by their fields.</summary>
 internal sealed class StateResolver : DefaultJsonTypeInfoResolver

@@ -1,4 +1,4 @@
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>
 /// One member of a type's JSON, with the field or the setter through which <see cref="ObjectBuilder"/> sets its value

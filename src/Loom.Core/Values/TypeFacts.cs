@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>Sorts types into the few kinds that storing and comparing must tell apart.</summary>
 internal static class TypeFacts

@@ -1,4 +1,4 @@
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>
 /// Creates the errors for values that would not come back as they were put. A message never shows a value, because that

@@ -1,4 +1,4 @@
-namespace Loom.Store.Values;
+namespace Loom.Core.Values;
 
 /// <summary>
 /// Runs the round-trip test of a value for one serializer, so that no data is lost silently. The test reads the written

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 
 namespace Loom.Jobs;
 

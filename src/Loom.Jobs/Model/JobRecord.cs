@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom.Jobs;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom.Jobs;
 

@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Runtime.CompilerServices;
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom.Jobs;
 

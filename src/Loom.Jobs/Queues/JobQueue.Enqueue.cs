@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Jobs;
 

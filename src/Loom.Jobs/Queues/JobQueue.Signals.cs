@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Loom.Store.Records;
-using Loom.Store.Transactions;
+using Loom.Core.Records;
+using Loom.Core.Transactions;
 
 namespace Loom.Jobs;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 
 namespace Loom.Jobs;
 

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Loom.Store.Records;
+using Loom.Core.Records;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

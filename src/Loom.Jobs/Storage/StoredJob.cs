@@ -1,4 +1,4 @@
-using Loom.Store.Transactions;
+using Loom.Core.Transactions;
 
 namespace Loom.Jobs;
 

@@ -58,7 +58,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
         TableVersion tableVersion,
         CancellationToken cancellationToken = default
     ) =>
-        KeyText.RevisionOf(etag) is > 0 and long revision
+        OrleansKeys.RevisionOf(etag) is > 0 and long revision
             ? WriteAsync(entry, revision, tableVersion, cancellationToken)
             : Task.FromResult(false);
 
@@ -95,7 +95,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
                 await store
                     .TransactAsync(
                         t =>
-                            t.When(ModRevision(row) == KeyText.RevisionOf(tag))
+                            t.When(ModRevision(row) == OrleansKeys.RevisionOf(tag))
                                 .Delete(KeyRange.Single(row))
                                 .Delete(KeyRange.Single(keys.Heartbeat(entry.SiloAddress))),
                         cancellationToken
@@ -144,7 +144,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
         TransactionResult result = await store
             .TransactAsync(
                 t =>
-                    t.When(ModRevision(keys.Version) == KeyText.RevisionOf(next.VersionEtag))
+                    t.When(ModRevision(keys.Version) == OrleansKeys.RevisionOf(next.VersionEtag))
                         .When(ModRevision(row) == rowRevision)
                         .Put(keys.Version, Encoding.UTF8.GetBytes(next.Version.ToString(CultureInfo.InvariantCulture)))
                         .Put(row, SiloRow.Encode(entry)),
@@ -162,13 +162,16 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
         {
             KeyValue? heartbeat = byKey.GetValueOrDefault(keys.HeartbeatOf(key));
             rows.Add(
-                Tuple.Create(SiloRow.Decode(pair.Value, heartbeat?.Value), KeyText.TagOf(pair.ModRevision.Number))
+                Tuple.Create(SiloRow.Decode(pair.Value, heartbeat?.Value), OrleansKeys.TagOf(pair.ModRevision.Number))
             );
         }
 
         TableVersion version = byKey.TryGetValue(Encoding.UTF8.GetString(keys.Version), out KeyValue? stored)
-            ? new(int.Parse(stored.Value.Span, CultureInfo.InvariantCulture), KeyText.TagOf(stored.ModRevision.Number))
-            : new(0, KeyText.TagOf(0));
+            ? new(
+                int.Parse(stored.Value.Span, CultureInfo.InvariantCulture),
+                OrleansKeys.TagOf(stored.ModRevision.Number)
+            )
+            : new(0, OrleansKeys.TagOf(0));
         return new MembershipTableData(rows, version);
     }
 }

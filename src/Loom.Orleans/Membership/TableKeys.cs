@@ -7,7 +7,7 @@ namespace Loom.Orleans.Membership;
 /// </summary>
 internal sealed class TableKeys(string prefix, string serviceId, string clusterId)
 {
-    private readonly string table = $"{prefix}{KeyText.Escape(serviceId)}/members/{KeyText.Escape(clusterId)}/";
+    private readonly string table = $"{prefix}{OrleansKeys.Escape(serviceId)}/members/{OrleansKeys.Escape(clusterId)}/";
 
     public KeyRange All => KeyRange.Prefix(table);
 

@@ -9,11 +9,11 @@ namespace Loom.Orleans.Reminders;
 /// </summary>
 internal sealed class ReminderKeys(string prefix, string serviceId)
 {
-    private readonly string table = $"{prefix}{KeyText.Escape(serviceId)}/reminders/";
+    private readonly string table = $"{prefix}{OrleansKeys.Escape(serviceId)}/reminders/";
 
     public KeyRange All => KeyRange.Prefix(table);
 
-    public byte[] Row(GrainId grain, string name) => Encoding.UTF8.GetBytes(PrefixOf(grain) + KeyText.Escape(name));
+    public byte[] Row(GrainId grain, string name) => Encoding.UTF8.GetBytes(PrefixOf(grain) + OrleansKeys.Escape(name));
 
     public KeyRange Rows(GrainId grain) => KeyRange.Prefix(PrefixOf(grain));
 
@@ -29,8 +29,8 @@ internal sealed class ReminderKeys(string prefix, string serviceId)
     {
         string[] parts = Encoding.UTF8.GetString(key).Split('/');
         return (
-            GrainId.Create(new GrainType(KeyText.Unescape(parts[^3])), new IdSpan(KeyText.Unescape(parts[^2]))),
-            Encoding.UTF8.GetString(KeyText.Unescape(parts[^1]))
+            GrainId.Create(new GrainType(OrleansKeys.Unescape(parts[^3])), new IdSpan(OrleansKeys.Unescape(parts[^2]))),
+            Encoding.UTF8.GetString(OrleansKeys.Unescape(parts[^1]))
         );
     }
 
@@ -39,5 +39,5 @@ internal sealed class ReminderKeys(string prefix, string serviceId)
     private string PrefixOf(uint hash) => $"{table}{hash:X8}/";
 
     private string PrefixOf(GrainId grain) =>
-        $"{PrefixOf(grain.GetUniformHashCode())}{KeyText.Escape(grain.Type.AsSpan())}/{KeyText.Escape(grain.Key.AsSpan())}/";
+        $"{PrefixOf(grain.GetUniformHashCode())}{OrleansKeys.Escape(grain.Type.AsSpan())}/{OrleansKeys.Escape(grain.Key.AsSpan())}/";
 }

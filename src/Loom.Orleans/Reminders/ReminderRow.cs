@@ -25,7 +25,7 @@ internal sealed record ReminderRow(DateTime StartAt, TimeSpan Period)
             ReminderName = name,
             StartAt = row.StartAt,
             Period = row.Period,
-            ETag = KeyText.TagOf(pair.ModRevision.Number),
+            ETag = OrleansKeys.TagOf(pair.ModRevision.Number),
         };
     }
 }

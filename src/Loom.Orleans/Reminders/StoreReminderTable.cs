@@ -45,7 +45,7 @@ internal sealed class StoreReminderTable(ILoomStore store, ReminderKeys keys) : 
         Revision written = await store
             .PutAsync(key, ReminderRow.Encode(entry), cancellationToken: cancellationToken)
             .ConfigureAwait(false);
-        return KeyText.TagOf(written.Number);
+        return OrleansKeys.TagOf(written.Number);
     }
 
     public async Task<bool> RemoveRow(
@@ -60,7 +60,9 @@ internal sealed class StoreReminderTable(ILoomStore store, ReminderKeys keys) : 
         TransactionResult result = await store
             .TransactAsync(
                 t =>
-                    t.When(Exists(key)).When(ModRevision(key) == KeyText.RevisionOf(eTag)).Delete(KeyRange.Single(key)),
+                    t.When(Exists(key))
+                        .When(ModRevision(key) == OrleansKeys.RevisionOf(eTag))
+                        .Delete(KeyRange.Single(key)),
                 cancellationToken
             )
             .ConfigureAwait(false);

@@ -46,7 +46,7 @@ internal sealed class StoreGrainStorage(
         }
 
         grainState.State = serializer.Deserialize<T>(new BinaryData(pair.Value.ToArray()))!;
-        grainState.ETag = KeyText.TagOf(pair.ModRevision.Number);
+        grainState.ETag = OrleansKeys.TagOf(pair.ModRevision.Number);
         grainState.RecordExists = true;
     }
 
@@ -60,7 +60,7 @@ internal sealed class StoreGrainStorage(
         byte[] key = KeyOf(stateName, grainId);
         PutOperation put = new(key, serializer.Serialize(grainState.State).ToMemory());
         Revision written = await ChangeAsync(key, grainState.ETag, put, cancellationToken);
-        grainState.ETag = KeyText.TagOf(written.Number);
+        grainState.ETag = OrleansKeys.TagOf(written.Number);
         grainState.RecordExists = true;
     }
 
@@ -86,7 +86,7 @@ internal sealed class StoreGrainStorage(
         cancellationToken.ThrowIfCancellationRequested();
         TransactionResult result = await store.TransactAsync(
             t =>
-                t.When(ModRevision(key) == KeyText.RevisionOf(tag))
+                t.When(ModRevision(key) == OrleansKeys.RevisionOf(tag))
                     .Add(change)
                     .Otherwise()
                     .AddRead(new RangeQuery(KeyRange.Single(key)) { KeysOnly = true }),
@@ -99,7 +99,7 @@ internal sealed class StoreGrainStorage(
 
         string stored = result.Results switch
         {
-            [RangeResult { KeyValues: [KeyValue pair] }] => KeyText.TagOf(pair.ModRevision.Number),
+            [RangeResult { KeyValues: [KeyValue pair] }] => OrleansKeys.TagOf(pair.ModRevision.Number),
             [] => "unknown",
             _ => "none",
         };
@@ -119,6 +119,6 @@ internal sealed class StoreGrainStorage(
 
     private byte[] KeyOf(string stateName, GrainId grainId) =>
         Encoding.UTF8.GetBytes(
-            $"{prefix}{KeyText.Escape(grainId.Type.AsSpan())}/{KeyText.Escape(grainId.Key.AsSpan())}/{KeyText.Escape(stateName)}"
+            $"{prefix}{OrleansKeys.Escape(grainId.Type.AsSpan())}/{OrleansKeys.Escape(grainId.Key.AsSpan())}/{OrleansKeys.Escape(stateName)}"
         );
 }

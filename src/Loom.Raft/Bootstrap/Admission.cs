@@ -28,7 +28,7 @@ internal readonly record struct Refusal(HelloVerdict Verdict, string Reason);
 /// <param name="memory">What the peers are known to have promised.</param>
 /// <param name="isUp">Returns whether a peer's control connection is open. That distinguishes a member that is already
 /// running from one whose directory was emptied.</param>
-internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<MemberId, bool> isUp)
+internal sealed class Admission(OwnCluster cluster, PeerMemory memory, Func<MemberId, bool> isUp)
 {
     private MemberIdentity Self => cluster.Self;
 

@@ -29,7 +29,7 @@ internal sealed class ClusterFormation : IPeerGate
     private readonly LocalMemberState localState;
     private readonly InitialAgreement agreement;
     private readonly Rejoin rejoin;
-    private readonly ClusterView cluster;
+    private readonly OwnCluster cluster;
     private readonly ClusterMatch match;
     private readonly PeerMemory memory;
     private readonly MemberAddresses addresses;
@@ -80,7 +80,7 @@ internal sealed class ClusterFormation : IPeerGate
             Settings = localState.FirstSettings,
         };
         rejoin = new Rejoin(identity, localState.Self, localState.Seeking);
-        cluster = new ClusterView(identity, initial, agreement);
+        cluster = new OwnCluster(identity, initial, agreement);
         if (identity.IsFormed)
         {
             cluster.Known.Adopt(localState.Configurations, localState.Commit);

@@ -10,7 +10,7 @@ namespace Loom.Raft.Bootstrap;
 /// </summary>
 /// <param name="cluster">What this member knows of its cluster.</param>
 /// <param name="seeking">True if this member only joins an existing cluster, and takes no part in forming one.</param>
-internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
+internal sealed class ClusterMatch(OwnCluster cluster, bool seeking)
 {
     private string Name => cluster.Self.Name;
 

@@ -15,7 +15,7 @@ namespace Loom.Raft.Bootstrap;
 /// <param name="cluster">What this member knows of its cluster.</param>
 /// <param name="match">Says whether a peer's cluster could be this member's.</param>
 /// <param name="isListening">True if the host has yet to call <see cref="EndListening"/>.</param>
-internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bool isListening)
+internal sealed class FormedClusters(OwnCluster cluster, ClusterMatch match, bool isListening)
 {
     /// <summary>
     /// The maximum number of formed peers that are remembered. Further ones are ignored, because the first ones already

@@ -6,7 +6,7 @@ namespace Loom.Raft.Bootstrap;
 /// Checks a peer's hello, whichever side has dialled: whether the peer belongs to this cluster, and whether it may
 /// connect. It records the hello of each peer that passes. It is not thread-safe.
 /// </summary>
-internal sealed class HandshakeValidator(ClusterView cluster, ClusterMatch match, Admission admission, HeardPeers heard)
+internal sealed class HandshakeValidator(OwnCluster cluster, ClusterMatch match, Admission admission, HeardPeers heard)
 {
     /// <summary>
     /// Returns whether a peer may connect, according to its handshake message, and the reason if the peer is refused.

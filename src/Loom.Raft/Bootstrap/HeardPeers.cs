@@ -11,7 +11,7 @@ namespace Loom.Raft.Bootstrap;
 /// <see cref="MemberAddresses"/>. It is not thread-safe.
 /// </summary>
 internal sealed class HeardPeers(
-    ClusterView cluster,
+    OwnCluster cluster,
     InitialAgreement agreement,
     Rejoin rejoin,
     PeerMemory memory,

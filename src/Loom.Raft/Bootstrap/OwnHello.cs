@@ -15,7 +15,7 @@ namespace Loom.Raft.Bootstrap;
 /// <param name="process">The random number of this process. Peers use it to recognize a second process that runs on a
 /// copy of the directory.</param>
 internal sealed class OwnHello(
-    ClusterView cluster,
+    OwnCluster cluster,
     InitialAgreement agreement,
     MemberAddresses addresses,
     LocalMemberState localState,

@@ -9,7 +9,7 @@ namespace Loom.Raft.Bootstrap;
 /// thread-safe.
 /// </summary>
 internal sealed class PeerResponses(
-    ClusterView cluster,
+    OwnCluster cluster,
     ClusterMatch match,
     HandshakeValidator validator,
     Rejoin rejoin,

@@ -15,7 +15,7 @@ namespace Loom.Raft.Bootstrap;
 /// </remarks>
 /// <param name="cluster">What this member knows of its cluster.</param>
 /// <param name="seeking">True if this member only joins an existing cluster, and takes no part in forming one.</param>
-internal sealed class TokenExchange(ClusterView cluster, bool seeking)
+internal sealed class TokenExchange(OwnCluster cluster, bool seeking)
 {
     private readonly SortedDictionary<MemberId, ulong> offered = [];
 

@@ -12,7 +12,7 @@ namespace Loom.Raft.Bootstrap;
 /// </remarks>
 /// <param name="cluster">What this member knows of its cluster.</param>
 /// <param name="guide">The <see cref="Guide"/> that this process had before its directory joined, or null.</param>
-internal sealed class VoterAddresses(ClusterView cluster, PeerHello? guide)
+internal sealed class VoterAddresses(OwnCluster cluster, PeerHello? guide)
 {
     /// <summary>
     /// The handshake message of the responding member that knows the newest configuration, from which the voters'

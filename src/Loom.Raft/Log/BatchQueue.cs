@@ -33,7 +33,7 @@ internal sealed class BatchQueue(LogWriter writer, long batchBytes)
     {
         LogBatch batch = Open();
         batch.Add(in entry);
-        PendingBytes += RecordCodec.EntryOverheadBytes + entry.Body.Length;
+        PendingBytes += LogRecordCodec.EntryOverheadBytes + entry.Body.Length;
         if (batch.EntryBytes >= batchBytes)
         {
             Close();

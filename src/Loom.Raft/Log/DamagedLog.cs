@@ -157,7 +157,7 @@ internal sealed class DamagedLog : IStoredLog
             entries.Add(
                 copies.TryGetValue(index, out Entry copy) ? copy : ReadOwn(places[index - State.BaseIndex - 1])
             );
-            maxBytes -= RecordCodec.EntryOverheadBytes + entries[^1].Body.Length;
+            maxBytes -= LogRecordCodec.EntryOverheadBytes + entries[^1].Body.Length;
         }
         return entries;
     }
@@ -181,7 +181,7 @@ internal sealed class DamagedLog : IStoredLog
         {
             if (copiedBytes < MaxCopiedBytes && copies.TryAdd(entry.Index, entry))
             {
-                copiedBytes += RecordCodec.EntryOverheadBytes + entry.Body.Length;
+                copiedBytes += LogRecordCodec.EntryOverheadBytes + entry.Body.Length;
             }
         }
         return copies.Count + configurations.Count > before;

@@ -141,7 +141,7 @@ internal sealed class LogBatch
     internal void Add(in Entry entry)
     {
         entries.Add(entry);
-        EntryBytes += RecordCodec.EntryOverheadBytes + entry.Body.Length;
+        EntryBytes += LogRecordCodec.EntryOverheadBytes + entry.Body.Length;
     }
 
     internal void Add(LogMark mark)
@@ -165,7 +165,7 @@ internal sealed class LogBatch
     {
         while (entries.Count > 0 && entries[^1].Index >= index)
         {
-            EntryBytes -= RecordCodec.EntryOverheadBytes + entries[^1].Body.Length;
+            EntryBytes -= LogRecordCodec.EntryOverheadBytes + entries[^1].Body.Length;
             entries.RemoveAt(entries.Count - 1);
         }
 

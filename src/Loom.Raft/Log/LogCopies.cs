@@ -128,7 +128,7 @@ internal sealed record LogCopies((long Index, long Term) Base, List<Entry> Entri
             SalvagedRecord record = records.Current;
             if (record.EntryHeader is { } entry && wanted.Names(in entry) && indexes.Add(entry.Index))
             {
-                found.Entries.Add(RecordCodec.ReadEntry(record.Payload.Span));
+                found.Entries.Add(LogRecordCodec.ReadEntry(record.Payload.Span));
                 bytes += record.Place.Bytes;
             }
             if (!record.Configuration.IsEmpty && hashes.Remove(XxHash3.HashToUInt64(record.Configuration)))
@@ -145,7 +145,7 @@ internal sealed record LogCopies((long Index, long Term) Base, List<Entry> Entri
         LogCopies copies = new((reader.Int64(), reader.Int64()), [], []);
         for (int left = reader.Int32(); left > 0; left--)
         {
-            copies.Entries.Add(RecordCodec.ReadEntry(reader.Blob()));
+            copies.Entries.Add(LogRecordCodec.ReadEntry(reader.Blob()));
         }
         for (int left = reader.UInt16(); left > 0; left--)
         {
@@ -162,8 +162,8 @@ internal sealed record LogCopies((long Index, long Term) Base, List<Entry> Entri
         writer.Int32(Entries.Count);
         foreach (Entry entry in Entries)
         {
-            byte[] payload = new byte[RecordCodec.EntryHeaderBytes + entry.Body.Length];
-            RecordCodec.WriteEntry(payload, in entry);
+            byte[] payload = new byte[LogRecordCodec.EntryHeaderBytes + entry.Body.Length];
+            LogRecordCodec.WriteEntry(payload, in entry);
             writer.Blob(payload);
         }
 

@@ -85,10 +85,10 @@ internal sealed class LogRecovery(IFileSystem files, string directory, LogScan s
             switch (kind)
             {
                 case RecordKind.Entry:
-                    batch.Add(RecordCodec.ReadEntry(payload));
+                    batch.Add(LogRecordCodec.ReadEntry(payload));
                     break;
                 case RecordKind.HardState or RecordKind.Base or RecordKind.Snapshot:
-                    batch.Add(RecordCodec.ReadMark(kind, payload, batch.Entries.Count));
+                    batch.Add(LogRecordCodec.ReadMark(kind, payload, batch.Entries.Count));
                     break;
                 case RecordKind.CommitHint:
                     batch.CommitHint = BinaryPrimitives.ReadInt64LittleEndian(payload);

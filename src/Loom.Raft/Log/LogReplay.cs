@@ -60,8 +60,8 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
         {
             case RecordKind.Entry:
                 AcceptEntry(
-                    RecordCodec.ReadEntry(payload, withBody: false),
-                    payload[RecordCodec.EntryHeaderBytes..],
+                    LogRecordCodec.ReadEntry(payload, withBody: false),
+                    payload[LogRecordCodec.EntryHeaderBytes..],
                     sequence,
                     record.Offset
                 );
@@ -70,7 +70,7 @@ internal sealed class LogReplay(string directory, SegmentIndex index)
                 State.CommitHint = BinaryPrimitives.ReadInt64LittleEndian(payload);
                 break;
             case RecordKind.HardState or RecordKind.Base or RecordKind.Snapshot:
-                AcceptMark(RecordCodec.ReadMark(record.Kind, payload));
+                AcceptMark(LogRecordCodec.ReadMark(record.Kind, payload));
                 break;
         }
     }

@@ -236,16 +236,16 @@ internal sealed class LogWriter : IDisposable
 
     private long BatchBytes(LogBatch batch)
     {
-        long bytes = RecordCodec.BatchRecordBytes + batch.EntryBytes;
+        long bytes = LogRecordCodec.BatchRecordBytes + batch.EntryBytes;
         foreach (ref readonly LogMark mark in CollectionsMarshal.AsSpan(batch.Marks))
         {
-            bytes += RecordCodec.SizeOf(in mark);
+            bytes += LogRecordCodec.SizeOf(in mark);
         }
         if (batch.CommitHint > state.CommitHint)
         {
-            bytes += RecordCodec.CommitHintRecordBytes;
+            bytes += LogRecordCodec.CommitHintRecordBytes;
         }
-        return RecordCodec.RoundUpToBlock(bytes);
+        return LogRecordCodec.RoundUpToBlock(bytes);
     }
 
     /// <summary>
@@ -256,7 +256,7 @@ internal sealed class LogWriter : IDisposable
     private NewSegment Obtain(long batchBytes, bool mayUseRescue)
     {
         long restatementBytes = RestatementBytes();
-        long needed = RecordCodec.RoundUpToBlock(SegmentHeader.BlockBytes + restatementBytes + batchBytes);
+        long needed = LogRecordCodec.RoundUpToBlock(SegmentHeader.BlockBytes + restatementBytes + batchBytes);
         long bytes = Math.Max(options.SegmentBytes, needed);
         string path = SegmentHeader.PathOf(directory, sequence + 1);
         SpareSegment spare = default;
@@ -285,12 +285,13 @@ internal sealed class LogWriter : IDisposable
 
     private long RestatementBytes()
     {
-        long bytes = RecordCodec.BatchRecordBytes + RecordCodec.HeadBytes + RecordCodec.RestatementPayloadBytes;
+        long bytes =
+            LogRecordCodec.BatchRecordBytes + LogRecordCodec.HeadBytes + LogRecordCodec.RestatementPayloadBytes;
         for (int i = 0; i < state.Configurations.Count; i++)
         {
-            bytes += RecordCodec.HeadBytes + 8L + state.Configurations[i].Bytes.Length;
+            bytes += LogRecordCodec.HeadBytes + 8L + state.Configurations[i].Bytes.Length;
         }
-        return RecordCodec.RoundUpToBlock(bytes);
+        return LogRecordCodec.RoundUpToBlock(bytes);
     }
 
     /// <summary>
@@ -319,15 +320,15 @@ internal sealed class LogWriter : IDisposable
         int start = buffer.Length;
         StoredConfiguration[] configurations = [.. state.Restated];
         EncodeHead(bytes, 1 + configurations.Length);
-        Span<byte> record = buffer.Reserve(RecordCodec.HeadBytes + RecordCodec.RestatementPayloadBytes);
-        state.EncodeRestatement(record[RecordCodec.HeadBytes..]);
-        checksum = RecordCodec.Seal(record, RecordKind.Restatement, checksum);
+        Span<byte> record = buffer.Reserve(LogRecordCodec.HeadBytes + LogRecordCodec.RestatementPayloadBytes);
+        state.EncodeRestatement(record[LogRecordCodec.HeadBytes..]);
+        checksum = LogRecordCodec.Seal(record, RecordKind.Restatement, checksum);
         foreach ((long index, byte[] configuration, _) in configurations)
         {
-            record = buffer.Reserve(RecordCodec.HeadBytes + 8 + configuration.Length);
-            BinaryPrimitives.WriteInt64LittleEndian(record[RecordCodec.HeadBytes..], index);
-            configuration.CopyTo(record[(RecordCodec.HeadBytes + 8)..]);
-            checksum = RecordCodec.Seal(record, RecordKind.Configuration, checksum);
+            record = buffer.Reserve(LogRecordCodec.HeadBytes + 8 + configuration.Length);
+            BinaryPrimitives.WriteInt64LittleEndian(record[LogRecordCodec.HeadBytes..], index);
+            configuration.CopyTo(record[(LogRecordCodec.HeadBytes + 8)..]);
+            checksum = LogRecordCodec.Seal(record, RecordKind.Configuration, checksum);
         }
 
         EndBatch(start, bytes);
@@ -355,9 +356,9 @@ internal sealed class LogWriter : IDisposable
         }
         if (hint)
         {
-            Span<byte> record = buffer.Reserve(RecordCodec.CommitHintRecordBytes);
-            BinaryPrimitives.WriteInt64LittleEndian(record[RecordCodec.HeadBytes..], batch.CommitHint);
-            checksum = RecordCodec.Seal(record, RecordKind.CommitHint, checksum);
+            Span<byte> record = buffer.Reserve(LogRecordCodec.CommitHintRecordBytes);
+            BinaryPrimitives.WriteInt64LittleEndian(record[LogRecordCodec.HeadBytes..], batch.CommitHint);
+            checksum = LogRecordCodec.Seal(record, RecordKind.CommitHint, checksum);
             state.CommitHint = batch.CommitHint;
         }
 
@@ -366,28 +367,28 @@ internal sealed class LogWriter : IDisposable
 
     private void EncodeHead(long bytes, int records)
     {
-        Span<byte> record = buffer.Reserve(RecordCodec.BatchRecordBytes);
+        Span<byte> record = buffer.Reserve(LogRecordCodec.BatchRecordBytes);
         new BatchHead(vouched, checked((int)bytes), records).Encode(
-            record[RecordCodec.HeadBytes..],
+            record[LogRecordCodec.HeadBytes..],
             segmentChecksum,
             offset
         );
-        checksum = RecordCodec.Seal(record, RecordKind.Batch, checksum);
+        checksum = LogRecordCodec.Seal(record, RecordKind.Batch, checksum);
     }
 
     private void EncodeEntry(in Entry entry)
     {
-        Span<byte> record = buffer.Reserve(RecordCodec.EntryOverheadBytes + entry.Body.Length);
-        RecordCodec.WriteEntry(record[RecordCodec.HeadBytes..], in entry);
-        checksum = RecordCodec.Seal(record, RecordKind.Entry, checksum);
+        Span<byte> record = buffer.Reserve(LogRecordCodec.EntryOverheadBytes + entry.Body.Length);
+        LogRecordCodec.WriteEntry(record[LogRecordCodec.HeadBytes..], in entry);
+        checksum = LogRecordCodec.Seal(record, RecordKind.Entry, checksum);
         state.Append(in entry, entry.Body.Span);
     }
 
     private void EncodeMark(LogMark mark)
     {
-        Span<byte> record = buffer.Reserve(RecordCodec.SizeOf(in mark));
-        RecordCodec.WriteMark(record[RecordCodec.HeadBytes..], in mark);
-        checksum = RecordCodec.Seal(record, mark.Kind, checksum);
+        Span<byte> record = buffer.Reserve(LogRecordCodec.SizeOf(in mark));
+        LogRecordCodec.WriteMark(record[LogRecordCodec.HeadBytes..], in mark);
+        checksum = LogRecordCodec.Seal(record, mark.Kind, checksum);
         state.Accept(in mark);
     }
 

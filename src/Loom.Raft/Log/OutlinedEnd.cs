@@ -79,18 +79,18 @@ internal sealed record OutlinedEnd(LogIdentity Identity, LogOutline Outline, Log
             switch (record.Kind)
             {
                 case RecordKind.Entry:
-                    Entry entry = RecordCodec.ReadEntry(record.Payload, withBody: false);
+                    Entry entry = LogRecordCodec.ReadEntry(record.Payload, withBody: false);
                     if (entry.Index <= state.BaseIndex)
                     {
                         return null;
                     }
-                    state.Append(in entry, record.Payload[RecordCodec.EntryHeaderBytes..]);
+                    state.Append(in entry, record.Payload[LogRecordCodec.EntryHeaderBytes..]);
                     break;
                 case RecordKind.CommitHint:
                     state.CommitHint = BinaryPrimitives.ReadInt64LittleEndian(record.Payload);
                     break;
                 case RecordKind.HardState or RecordKind.Base or RecordKind.Snapshot:
-                    LogMark mark = RecordCodec.ReadMark(record.Kind, record.Payload);
+                    LogMark mark = LogRecordCodec.ReadMark(record.Kind, record.Payload);
                     baseIndex = Math.Max(baseIndex, mark.Index);
                     if (mark.Kind != RecordKind.Base || mark.Index > state.BaseIndex)
                     {

@@ -83,7 +83,7 @@ internal static class ProvenEnd
     /// </summary>
     private static bool IsVouched(IFile file, uint segmentChecksum, LogPosition end)
     {
-        long at = Math.Max(RecordCodec.RoundUpToBlock(end.Offset + 1), SegmentHeader.BlockBytes);
+        long at = Math.Max(LogRecordCodec.RoundUpToBlock(end.Offset + 1), SegmentHeader.BlockBytes);
         byte[] blocks = new byte[64 * SegmentHeader.BlockBytes];
         for (int length; (length = file.Read(at, blocks)) > 0; at += length)
         {

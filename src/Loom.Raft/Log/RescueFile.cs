@@ -21,7 +21,7 @@ internal sealed class RescueFile(IFileSystem files, string directory, DurableLog
     // The file grows in steps of this size. With the default limits that is 2 MiB, which is enough for every batch.
     private readonly long step = Math.Max(
         4 * SegmentHeader.BlockBytes,
-        RecordCodec.RoundUpToBlock(options.SegmentBytes / 8)
+        LogRecordCodec.RoundUpToBlock(options.SegmentBytes / 8)
     );
 
     // The size that this process has flushed. Space that an earlier process allocated may be only in the page cache.

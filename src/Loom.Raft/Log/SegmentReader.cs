@@ -38,7 +38,7 @@ internal sealed class SegmentReader(IFileSystem files, string directory, Segment
                 {
                     continue;
                 }
-                long at = RecordCodec.ReadEntry(record.Payload, withBody: false).Index;
+                long at = LogRecordCodec.ReadEntry(record.Payload, withBody: false).Index;
                 if (at < from)
                 {
                     continue;
@@ -47,12 +47,12 @@ internal sealed class SegmentReader(IFileSystem files, string directory, Segment
                 {
                     throw Damage(place.Sequence, record.Offset, from);
                 }
-                maxBytes -= record.Payload.Length - RecordCodec.EntryHeaderBytes;
+                maxBytes -= record.Payload.Length - LogRecordCodec.EntryHeaderBytes;
                 if (maxBytes < 0 && into.Count > 0)
                 {
                     return;
                 }
-                into.Add(RecordCodec.ReadEntry(record.Payload));
+                into.Add(LogRecordCodec.ReadEntry(record.Payload));
                 from++;
             }
         }

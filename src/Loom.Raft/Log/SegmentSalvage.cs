@@ -16,15 +16,16 @@ internal readonly record struct RecordPlace(long Sequence, long Offset, int Byte
 internal readonly record struct SalvagedRecord(RecordKind Kind, RecordPlace Place, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>The record's entry without its body, or null if the record is not an entry.</summary>
-    public Entry? EntryHeader => Kind == RecordKind.Entry ? RecordCodec.ReadEntry(Payload.Span, withBody: false) : null;
+    public Entry? EntryHeader =>
+        Kind == RecordKind.Entry ? LogRecordCodec.ReadEntry(Payload.Span, withBody: false) : null;
 
     /// <summary>The bytes of the configuration in this record. They are empty if it holds none.</summary>
     public ReadOnlySpan<byte> Configuration =>
         Kind switch
         {
             RecordKind.Configuration => Payload.Span[sizeof(long)..],
-            RecordKind.Snapshot => Payload.Span[RecordCodec.SnapshotHeaderBytes..],
-            _ when EntryHeader?.Kind == EntryKind.Configuration => Payload.Span[RecordCodec.EntryHeaderBytes..],
+            RecordKind.Snapshot => Payload.Span[LogRecordCodec.SnapshotHeaderBytes..],
+            _ when EntryHeader?.Kind == EntryKind.Configuration => Payload.Span[LogRecordCodec.EntryHeaderBytes..],
             _ => [],
         };
 }
@@ -67,7 +68,7 @@ internal static class SegmentSalvage
     {
         byte[] record = new byte[place.Bytes];
         return segment.Read(place.Offset, record) == record.Length && IsIntact(record, place.Seed)
-            ? RecordCodec.ReadEntry(record.AsSpan(RecordCodec.HeadBytes))
+            ? LogRecordCodec.ReadEntry(record.AsSpan(LogRecordCodec.HeadBytes))
             : throw LogDamage.At(directory, place.Sequence, place.Offset, "a record was intact a moment ago");
     }
 
@@ -76,14 +77,15 @@ internal static class SegmentSalvage
         long end = Math.Min(bytes.Length, (long)start + head.Bytes);
         yield return new(
             RecordKind.Batch,
-            new(sequence, start, RecordCodec.BatchRecordBytes, 0),
-            bytes.AsMemory(start + RecordCodec.HeadBytes, RecordCodec.BatchPayloadBytes)
+            new(sequence, start, LogRecordCodec.BatchRecordBytes, 0),
+            bytes.AsMemory(start + LogRecordCodec.HeadBytes, LogRecordCodec.BatchPayloadBytes)
         );
         int previousAt = start;
-        int at = start + RecordCodec.BatchRecordBytes;
-        for (int left = head.Records; left > 0 && at + RecordCodec.HeadBytes <= end; left--)
+        int at = start + LogRecordCodec.BatchRecordBytes;
+        for (int left = head.Records; left > 0 && at + LogRecordCodec.HeadBytes <= end; left--)
         {
-            long length = RecordCodec.HeadBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(at + 4));
+            long length =
+                LogRecordCodec.HeadBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(at + 4));
             if (at + length > end)
             {
                 yield break;
@@ -96,7 +98,7 @@ internal static class SegmentSalvage
                 yield return new(
                     (RecordKind)bytes[at + 8],
                     new(sequence, at, record.Length, seed),
-                    record[RecordCodec.HeadBytes..]
+                    record[LogRecordCodec.HeadBytes..]
                 );
             }
             previousAt = at;
@@ -109,8 +111,8 @@ internal static class SegmentSalvage
         (RecordKind)record[8]
             is > RecordKind.Batch
                 and <= RecordKind.Snapshot
-        && record.Length >= RecordCodec.HeadBytes + SegmentScan.LeastPayloadBytes((RecordKind)record[8])
-        && RecordCodec.Checksum(record, seed) == BinaryPrimitives.ReadUInt32LittleEndian(record);
+        && record.Length >= LogRecordCodec.HeadBytes + SegmentScan.LeastPayloadBytes((RecordKind)record[8])
+        && LogRecordCodec.Checksum(record, seed) == BinaryPrimitives.ReadUInt32LittleEndian(record);
 
     /// <summary>Reads a whole file. Blocks that the disk cannot read are returned as zeros.</summary>
     private static byte[] ReadAll(IFileSystem files, string path)
@@ -118,7 +120,7 @@ internal static class SegmentSalvage
         try
         {
             using IFile file = files.Open(path, create: false);
-            byte[] bytes = new byte[Math.Min(file.Length, 2L * RecordCodec.MaxPayloadBytes)];
+            byte[] bytes = new byte[Math.Min(file.Length, 2L * LogRecordCodec.MaxPayloadBytes)];
             if (!TryRead(file, 0, bytes))
             {
                 for (int at = 0; at < bytes.Length; at += Block)

@@ -100,7 +100,7 @@ internal sealed class SegmentScan
     private bool TryRead(out ScannedRecord record, RecordKind? required = null)
     {
         record = default;
-        if (!Fill(RecordCodec.HeadBytes))
+        if (!Fill(LogRecordCodec.HeadBytes))
         {
             return false;
         }
@@ -108,24 +108,24 @@ internal sealed class SegmentScan
         int length = BinaryPrimitives.ReadInt32LittleEndian(window.AsSpan(at + 4));
         RecordKind kind = (RecordKind)window[at + 8];
         if (
-            (uint)length > RecordCodec.MaxPayloadBytes
+            (uint)length > LogRecordCodec.MaxPayloadBytes
             || kind is < RecordKind.Batch or > RecordKind.Snapshot
             || (required is { } only && kind != only)
             || (required is null && kind == RecordKind.Batch)
             || length < LeastPayloadBytes(kind)
-            || !Fill(RecordCodec.HeadBytes + length)
+            || !Fill(LogRecordCodec.HeadBytes + length)
         )
         {
             return false;
         }
         at = (int)(End - windowStart);
-        ReadOnlySpan<byte> bytes = window.AsSpan(at, RecordCodec.HeadBytes + length);
-        uint checksum = RecordCodec.Checksum(bytes, Checksum);
+        ReadOnlySpan<byte> bytes = window.AsSpan(at, LogRecordCodec.HeadBytes + length);
+        uint checksum = LogRecordCodec.Checksum(bytes, Checksum);
         if (checksum != BinaryPrimitives.ReadUInt32LittleEndian(bytes))
         {
             return false;
         }
-        record = new ScannedRecord(kind, End, bytes[RecordCodec.HeadBytes..]);
+        record = new ScannedRecord(kind, End, bytes[LogRecordCodec.HeadBytes..]);
         Checksum = checksum;
         End += bytes.Length;
         return true;
@@ -134,10 +134,10 @@ internal sealed class SegmentScan
     public static int LeastPayloadBytes(RecordKind kind) =>
         kind switch
         {
-            RecordKind.Batch => RecordCodec.BatchPayloadBytes,
-            RecordKind.Restatement => RecordCodec.RestatementPayloadBytes,
-            RecordKind.Entry => RecordCodec.EntryHeaderBytes,
-            RecordKind.Snapshot => RecordCodec.SnapshotHeaderBytes,
+            RecordKind.Batch => LogRecordCodec.BatchPayloadBytes,
+            RecordKind.Restatement => LogRecordCodec.RestatementPayloadBytes,
+            RecordKind.Entry => LogRecordCodec.EntryHeaderBytes,
+            RecordKind.Snapshot => LogRecordCodec.SnapshotHeaderBytes,
             RecordKind.Configuration or RecordKind.CommitHint => 8,
             _ => 16,
         };

@@ -27,7 +27,7 @@ internal sealed class StoredLog : IStoredLog
         [
             .. scan
                 .Unproven.Where(record => record.Kind == RecordKind.Entry)
-                .Select(record => RecordCodec.ReadEntry(record.Payload)),
+                .Select(record => LogRecordCodec.ReadEntry(record.Payload)),
         ];
         scan.AcceptUnproven(scan.End);
         Configurations = State.DecodeConfigurations();

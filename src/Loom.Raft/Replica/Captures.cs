@@ -12,7 +12,7 @@ namespace Loom.Raft.Replica;
 internal sealed class Captures(
     ReplicaOptions options,
     RaftCore core,
-    CallGate gate,
+    CallAdmission gate,
     IReplicaLog log,
     SeededRandom random,
     List<CaptureRequested> effects

@@ -19,7 +19,7 @@ internal sealed class LeaseReads(
     ConsensusDriver consensus,
     IReplicaLog log,
     ApplyQueue applyQueue,
-    CallGate gate
+    CallAdmission gate
 )
 {
     /// <summary>

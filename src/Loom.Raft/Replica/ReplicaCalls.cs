@@ -11,7 +11,7 @@ namespace Loom.Raft.Replica;
 internal sealed class ReplicaCalls(
     RaftCore core,
     ConsensusDriver consensus,
-    CallGate gate,
+    CallAdmission gate,
     Proposer proposer,
     Forwarder forwarder,
     LeaderIntake intake,

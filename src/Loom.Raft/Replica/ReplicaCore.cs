@@ -46,7 +46,7 @@ internal sealed class ReplicaCore
     private readonly Forwarder forwarder;
     private readonly Proposer proposer;
     private readonly ReadBarrier reads;
-    private readonly CallGate gate;
+    private readonly CallAdmission gate;
     private readonly ReplicaCalls calls;
     private readonly MembershipRequests changes;
     private readonly ApplyQueue applyQueue;
@@ -79,7 +79,7 @@ internal sealed class ReplicaCore
         detector = new FailureDetector(options, core, consensus);
 
         exchange = new StateExchange(options.Id, effects.Control);
-        gate = new CallGate(options, core, applyQueue, exchange, effects);
+        gate = new CallAdmission(options, core, applyQueue, exchange, effects);
         stateSwitch = new StateSwitch(options, consensus, gate, log, applyQueue, effects);
         checkpoints = new Checkpoints(options, core, consensus, log, opened);
         captures = new Captures(options, core, gate, log, random, effects.Captures);

@@ -19,7 +19,7 @@ namespace Loom.Raft.Replica;
 internal sealed class StateSwitch(
     ReplicaOptions options,
     ConsensusDriver consensus,
-    CallGate gate,
+    CallAdmission gate,
     IReplicaLog log,
     ApplyQueue applyQueue,
     ReplicaEffects effects

@@ -9,7 +9,7 @@ internal sealed class StatusBuilder(
     ReplicaOptions options,
     RaftCore core,
     IReplicaLog log,
-    CallGate gate,
+    CallAdmission gate,
     ApplyQueue applyQueue,
     StateExchange exchange,
     Checkpoints checkpoints,

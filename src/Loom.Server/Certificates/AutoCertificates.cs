@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Loom.Core.Options;
 using Loom.Raft.Platform;
-using Loom.Store.Options;
 
 namespace Loom.Server.Certificates;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using Loom.Store.Options;
+using Loom.Core.Options;
 
 namespace Loom.Server.Certificates;
 

@@ -74,7 +74,7 @@ internal sealed record CommandGroup(string Title, (Command Command, string Brief
                 "Access",
                 [
                     (CertsCommands.Create(common), "make certificates"),
-                    (AuthCommands.Create(common), "require a login"),
+                    (AuthSwitchCommands.Create(common), "require a login"),
                     (UserCommands.Create(common), "users and passwords"),
                     (RoleCommands.Create(common), "rights to keys"),
                     (AuditCommand.Create(common, context), "who changed what"),

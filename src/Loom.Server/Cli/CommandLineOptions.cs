@@ -1,10 +1,10 @@
 using System.CommandLine;
+using Loom.Core.Options;
 using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli;
 

@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Loom.Core.Options;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli;
 

@@ -1,8 +1,8 @@
 using System.Collections;
+using Loom.Core.Options;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 using Loom.Server.Hosting;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli;
 

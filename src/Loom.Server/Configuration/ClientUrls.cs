@@ -1,5 +1,6 @@
 using System.Net;
 using Loom.Client.Options;
+using Loom.Core.Options;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;

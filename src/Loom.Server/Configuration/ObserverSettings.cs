@@ -1,3 +1,4 @@
+using Loom.Core.Options;
 using Loom.Store.Model;
 using Loom.Store.Options;
 

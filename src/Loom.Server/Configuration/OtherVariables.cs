@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Text.RegularExpressions;
-using Loom.Store.Options;
+using Loom.Core.Options;
 
 namespace Loom.Server.Configuration;
 

@@ -2,6 +2,7 @@ using System.Net;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Client.Options;
+using Loom.Core.Options;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Loom.Store.Options;
+using Loom.Core.Options;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 

@@ -1,6 +1,6 @@
 using System.Collections;
+using Loom.Core.Options;
 using Loom.Server.Certificates;
-using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Loom.AspNetCore.Etcd.Tokens;
+using Loom.Core.Options;
 using Loom.Platform;
-using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

@@ -15,7 +15,7 @@ internal static class StoreFlags
     public static IReadOnlyList<Setting> All { get; } = [.. Rows.Select(row => Describe(row, row.Flag!))];
 
     /// <summary>Parses each of these flags, and stores its value in <paramref name="options"/>.</summary>
-    /// <exception cref="Store.Options.ConfigurationException">A flag is wrong.</exception>
+    /// <exception cref="Loom.Core.Options.ConfigurationException">A flag is wrong.</exception>
     public static void Read(SettingSources sources, LoomOptions options)
     {
         foreach (OptionRow row in Rows)

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Loom.AspNetCore.Etcd;
+using Loom.Core.Options;
 using Loom.Raft.Options;
 using Loom.S3;
-using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

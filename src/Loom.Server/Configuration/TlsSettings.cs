@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
+using Loom.Core.Options;
 using Loom.Server.Certificates;
-using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

@@ -1,4 +1,4 @@
-using Loom.Store.Options;
+using Loom.Core.Options;
 
 namespace Loom.Server.Configuration;
 

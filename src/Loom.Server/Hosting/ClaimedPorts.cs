@@ -3,8 +3,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Loom.Client.Options;
+using Loom.Core.Options;
 using Loom.Platform;
-using Loom.Store.Options;
 
 namespace Loom.Server.Hosting;
 

@@ -1,7 +1,7 @@
+using Loom.Core.Options;
 using Loom.Platform.Tls;
 using Loom.Server.Certificates;
 using Loom.Server.Configuration;
-using Loom.Store.Options;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Server.Hosting;

@@ -1,12 +1,12 @@
 using System.Runtime.InteropServices;
 using Loom.AspNetCore.Doctor;
 using Loom.AspNetCore.Etcd;
+using Loom.Core.Options;
 using Loom.Raft;
 using Loom.Raft.Platform;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 using Loom.Store.Model;
-using Loom.Store.Options;
 
 namespace Loom.Server.Hosting;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using Loom.Client.Options;
-using Loom.Store.Options;
+using Loom.Core.Options;
 
 namespace Loom.Server.Hosting;
 

@@ -1,4 +1,4 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.Store.Rules;
 using Loom.Store.State;
 

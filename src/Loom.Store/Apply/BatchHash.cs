@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Text;
+using Loom.Core.Model;
 using Loom.Raft;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;

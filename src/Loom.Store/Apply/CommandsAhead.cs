@@ -1,7 +1,8 @@
 using System.Runtime.InteropServices;
+using Loom.Core.Commands;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Apply;

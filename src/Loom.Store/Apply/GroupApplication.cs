@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 
 namespace Loom.Store.Apply;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Store.Commands;

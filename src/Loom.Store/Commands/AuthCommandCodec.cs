@@ -1,4 +1,6 @@
 using System.Text;
+using Loom.Core.Commands;
+using Loom.Core.Model;
 using Loom.Store.Model;
 using MessagePack;
 

@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Raft.Model;
 using Loom.Store.Model;
 
@@ -136,7 +137,7 @@ internal static class CommandLimits
 {
     /// <summary>
     /// The max length of a name of a user or role that is decoded. The limit that the rules enforce,
-    /// <see cref="Model.AuthLimits.MaxNameBytes"/>, is lower.
+    /// <see cref="AuthLimits.MaxNameBytes"/>, is lower.
     /// </summary>
     public const int MaxNameBytes = 4096;
 

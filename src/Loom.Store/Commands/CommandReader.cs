@@ -1,7 +1,9 @@
+using Loom.Core.Commands;
+using Loom.Core.Model;
 using Loom.Raft.Model;
 using Loom.Store.Model;
 using MessagePack;
-using static Loom.Store.Commands.CommandFields;
+using static Loom.Core.Commands.CommandFields;
 
 namespace Loom.Store.Commands;
 

@@ -1,4 +1,6 @@
 using System.Buffers;
+using Loom.Core.Commands;
+using Loom.Core.Model;
 using Loom.Raft.Model;
 using Loom.Store.Model;
 using MessagePack;

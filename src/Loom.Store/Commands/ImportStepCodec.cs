@@ -1,3 +1,4 @@
+using Loom.Core.Commands;
 using MessagePack;
 
 namespace Loom.Store.Commands;

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
+using Loom.Core.Diagnostics;
+using Loom.Core.Subscriptions;
 using Loom.Raft.Diagnostics;
-using Loom.Store.Subscriptions;
 
 namespace Loom.Store.Diagnostics;
 

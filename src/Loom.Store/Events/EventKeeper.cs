@@ -1,6 +1,6 @@
+using Loom.Core.Diagnostics;
 using Loom.Raft;
 using Loom.Raft.Platform;
-using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Store.Model;

@@ -1,4 +1,5 @@
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
+using Loom.Core.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;

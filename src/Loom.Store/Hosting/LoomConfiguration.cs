@@ -1,7 +1,8 @@
+using Loom.Core.Hosting;
 using Loom.Store.Model;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
-using static Loom.Store.Hosting.ConfigurationValues;
+using static Loom.Core.Hosting.ConfigurationValues;
 using static Loom.Store.Hosting.ReplicaValues;
 
 namespace Loom.Store.Hosting;

@@ -1,7 +1,8 @@
 using System.Diagnostics;
+using Loom.Core.Diagnostics;
+using Loom.Core.Hosting;
 using Loom.Raft;
 using Loom.Raft.Options;
-using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,6 +1,7 @@
+using Loom.Core.Hosting;
 using Loom.Store.Options;
 using Microsoft.Extensions.Configuration;
-using static Loom.Store.Hosting.ConfigurationValues;
+using static Loom.Core.Hosting.ConfigurationValues;
 
 namespace Loom.Store.Hosting;
 

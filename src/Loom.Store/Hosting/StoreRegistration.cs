@@ -1,3 +1,4 @@
+using Loom.Core.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -5,7 +6,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using static Loom.Store.Hosting.StoreServices;
+using static Loom.Core.Hosting.StoreServices;
 
 namespace Loom.Store.Hosting;
 

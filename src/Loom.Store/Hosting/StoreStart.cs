@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Loom.Core.Hosting;
 
 namespace Loom.Store.Hosting;
 

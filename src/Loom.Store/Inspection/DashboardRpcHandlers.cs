@@ -24,9 +24,9 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica)
     /// <summary>Registers the handlers, which stay registered until the node closes.</summary>
     public void Register(MemberRpc rpc)
     {
-        Handle("loom.page.watches", json => DashboardLists.WriteWatches(json, replica));
-        Handle("loom.page.leases", json => DashboardLists.WriteLeases(json, replica));
-        Handle("loom.page.locks", json => DashboardLists.WriteLocks(json, replica));
+        Handle("loom.page.watches", json => ReplicaLists.WriteWatches(json, replica));
+        Handle("loom.page.leases", json => ReplicaLists.WriteLeases(json, replica));
+        Handle("loom.page.locks", json => ReplicaLists.WriteLocks(json, replica));
         _ = rpc.Handle("loom.page.transfer", TransferAsync);
         _ = rpc.Handle(HistoryTopic, (request, _) => ValueTask.FromResult(Json(json => WriteSteps(json, request))));
 

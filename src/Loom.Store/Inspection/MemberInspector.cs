@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Diagnostics;
 using Loom.Store.Model;

@@ -1,6 +1,6 @@
+using Loom.Core.Diagnostics;
 using Loom.Raft;
 using Loom.Store.Apply;
-using Loom.Store.Diagnostics;
 using Loom.Store.State;
 using Microsoft.Extensions.Logging;
 

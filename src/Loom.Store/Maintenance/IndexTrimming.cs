@@ -1,5 +1,5 @@
+using Loom.Core.Diagnostics;
 using Loom.Store.Apply;
-using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Maintenance;

@@ -1,8 +1,8 @@
+using Loom.Core.Diagnostics;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Diagnostics;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Maintenance;

@@ -1,7 +1,7 @@
+using Loom.Core.Diagnostics;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Maintenance;

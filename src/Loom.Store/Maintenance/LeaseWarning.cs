@@ -1,4 +1,4 @@
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
 using Loom.Store.State;
 using Microsoft.Extensions.Logging;
 

@@ -1,11 +1,11 @@
 using System.Globalization;
+using Loom.Core.Diagnostics;
+using Loom.Core.Subscriptions;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 using Loom.Store.State;
-using Loom.Store.Subscriptions;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Maintenance;

@@ -1,7 +1,7 @@
+using Loom.Core.Diagnostics;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Loom.Core.Diagnostics;
 using Loom.Platform;
-using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Maintenance;

@@ -1,3 +1,5 @@
+using Loom.Core.Model;
+
 namespace Loom.Store.Model;
 
 /// <summary>Says how many damaged records one member has repaired, and which it cannot repair (rule S9).</summary>

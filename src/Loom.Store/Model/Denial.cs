@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Loom.Core.Model;
 
 namespace Loom.Store.Model;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.Core.Model;
 using Loom.Platform;
 using Loom.Raft.Model;
 

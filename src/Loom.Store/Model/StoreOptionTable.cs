@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Raft.Options;
 using static Loom.Raft.Options.RaftOptionTable;
 using static Loom.Store.Model.OptionTraits;

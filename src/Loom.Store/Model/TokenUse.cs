@@ -1,3 +1,5 @@
+using Loom.Core.Model;
+
 namespace Loom.Store.Model;
 
 /// <summary>An authentication token that is in use: its digest, and what the members know about it.</summary>

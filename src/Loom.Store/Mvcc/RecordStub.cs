@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Store.Mvcc;
 

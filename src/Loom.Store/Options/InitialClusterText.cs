@@ -1,3 +1,5 @@
+using Loom.Core.Options;
+
 namespace Loom.Store.Options;
 
 /// <summary>

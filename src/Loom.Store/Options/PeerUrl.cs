@@ -1,3 +1,5 @@
+using Loom.Core.Options;
+
 namespace Loom.Store.Options;
 
 /// <summary>Validates the URLs on which members listen, and those at which members and clients reach them.</summary>

@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Store.Model;
 
 namespace Loom.Store.Reads;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Loom.Core.Model;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Model;

@@ -1,5 +1,6 @@
+using Loom.Core.Commands;
+using Loom.Core.Model;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 
 namespace Loom.Store.Reads;
 

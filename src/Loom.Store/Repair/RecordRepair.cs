@@ -1,4 +1,4 @@
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Raft.Proposals;
 using Loom.Raft.Sessions;

@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 

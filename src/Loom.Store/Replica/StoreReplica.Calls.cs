@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Loom.Core.Diagnostics;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;

@@ -1,6 +1,6 @@
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 
 namespace Loom.Store.Replica;
 

@@ -1,4 +1,6 @@
 using System.Diagnostics.Metrics;
+using Loom.Core.Diagnostics;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;

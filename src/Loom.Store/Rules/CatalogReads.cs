@@ -1,5 +1,5 @@
 using System.Text;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;

@@ -1,5 +1,5 @@
+using Loom.Core.Model;
 using Loom.Raft;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
 

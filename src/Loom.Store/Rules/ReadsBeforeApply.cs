@@ -1,5 +1,6 @@
+using Loom.Core.Commands;
+using Loom.Core.Model;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Loom.Core.Model;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 

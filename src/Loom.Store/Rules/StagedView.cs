@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Core.Model;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;

@@ -1,6 +1,6 @@
 using System.Text;
+using Loom.Core.Model;
 using Loom.Raft;
-using Loom.Store.Model;
 
 namespace Loom.Store.State;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
+using Loom.Core.Model;
 using Loom.Raft;
-using Loom.Store.Model;
 
 namespace Loom.Store.State;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Loom.Core.Model;
 using Loom.Raft;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.State;

@@ -1,4 +1,4 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Store.State;
 

@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Store.Model;
 using Microsoft.Win32.SafeHandles;
 

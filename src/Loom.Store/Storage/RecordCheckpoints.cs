@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using FASTER.core;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Raft.Platform;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;

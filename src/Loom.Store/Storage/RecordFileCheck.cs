@@ -1,4 +1,4 @@
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Storage;

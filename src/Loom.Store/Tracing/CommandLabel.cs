@@ -1,5 +1,5 @@
+using Loom.Core.Model;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 
 namespace Loom.Store.Tracing;
 

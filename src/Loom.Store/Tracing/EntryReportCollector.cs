@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Threading.Channels;
+using Loom.Core.Diagnostics;
 using Loom.Platform;
 using Loom.Raft;
-using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Tracing;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Serialization;
+using Loom.Core.Model;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Loom.Core.Diagnostics;
 using Loom.Raft.Diagnostics;
-using Loom.Store.Diagnostics;
 
 namespace Loom.Store.Tracing;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
 

@@ -2,7 +2,7 @@ namespace Loom.Testing.Clock;
 
 /// <summary>A set of alarms, sorted by their due times. The caller must hold the clock's lock.</summary>
 internal sealed class AlarmQueue<T>
-    where T : Alarm
+    where T : DueEvent
 {
     private readonly SortedSet<T> alarms = new(
         Comparer<T>.Create(static (x, y) => (x.Due, x.Order).CompareTo((y.Due, y.Order)))

@@ -1,4 +1,4 @@
-using Loom.Store.Locks;
+using Loom.Core.Locks;
 
 namespace Loom.Testing.Clock;
 
@@ -6,7 +6,7 @@ namespace Loom.Testing.Clock;
 /// A time that the test's clock must not pass until its owner moves or removes it. The holder of a lease sets it to its
 /// next renewal, so that it does not lose the lease only because its thread is late.
 /// </summary>
-internal sealed class ClockBrake(TestClock clock, ProcessTime process) : Alarm(process), IClockBrake
+internal sealed class ClockBrake(TestClock clock, ProcessTime process) : DueEvent(process), IClockBrake
 {
     private bool disposed;
 

@@ -1,5 +1,5 @@
+using Loom.Core.Locks;
 using Loom.Jobs;
-using Loom.Store.Locks;
 
 namespace Loom.Testing.Clock;
 

@@ -2,7 +2,7 @@ namespace Loom.Testing.Clock;
 
 /// <summary>A timer of the test's clock. It fires on the thread that moves the clock.</summary>
 internal sealed class TestTimer(TestClock clock, ProcessTime process, TimerCallback callback, object? state)
-    : Alarm(process),
+    : DueEvent(process),
         ITimer
 {
     /// <summary>

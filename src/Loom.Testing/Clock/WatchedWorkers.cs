@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Loom.Store.Locks;
+using Loom.Core.Locks;
 
 namespace Loom.Testing.Clock;
 

@@ -1,5 +1,5 @@
+using Loom.Core.Values;
 using Loom.Raft;
-using Loom.Store.Values;
 using Loom.Testing.Clock;
 
 namespace Loom.Testing.Cluster;

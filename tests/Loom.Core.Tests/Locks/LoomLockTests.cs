@@ -1,5 +1,5 @@
+using Loom.Core.Model;
 using Loom.Raft;
-using Loom.Store.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
@@ -23,7 +23,7 @@ internal sealed class LoomLockTests
     {
         Microsoft.Extensions.Time.Testing.FakeTimeProvider time = new();
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
-        await using Loom.Store.Locks.RenewedLease lease = await Loom.Store.Locks.RenewedLease.GrantAsync(
+        await using Loom.Core.Locks.RenewedLease lease = await Loom.Core.Locks.RenewedLease.GrantAsync(
             store,
             TimeSpan.FromSeconds(30),
             time,

@@ -1,4 +1,4 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Model;

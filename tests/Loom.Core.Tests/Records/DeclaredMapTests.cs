@@ -1,5 +1,5 @@
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
@@ -97,7 +97,7 @@ internal sealed class DeclaredMapTests
 
         // The other index may belong to a service that is only restarting.
         await test.AdvanceAsync(TimeSpan.FromDays(90));
-        await new Loom.Store.Hosting.IndexDeployment(test.Store, next.Users.Layout.Indexes, null).RunAsync(default);
+        await new Loom.Core.Hosting.IndexDeployment(test.Store, next.Users.Layout.Indexes, null).RunAsync(default);
         await next.Users.PutAsync(3, new User("bob", 2));
         Assert.That(test.Store.Entries("users"), Has.Length.EqualTo(3));
     }

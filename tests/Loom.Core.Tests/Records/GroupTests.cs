@@ -1,4 +1,4 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;

@@ -1,5 +1,5 @@
+using Loom.Core.Records;
 using Loom.Raft;
-using Loom.Store.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;

@@ -1,4 +1,4 @@
-using Loom.Store.Transactions;
+using Loom.Core.Transactions;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;

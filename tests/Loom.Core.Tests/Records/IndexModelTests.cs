@@ -1,7 +1,7 @@
 using System.Linq.Expressions;
 using System.Text;
 using System.Text.Json.Serialization;
-using Loom.Store.Records;
+using Loom.Core.Records;
 using Loom.Testing;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;

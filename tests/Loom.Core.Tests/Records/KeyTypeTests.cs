@@ -69,7 +69,10 @@ internal sealed class KeyTypeTests
     [Needs(Need.OwnStore)]
     public void The_stored_texts_never_change()
     {
-        Store.Records.KeyFormat format = new(typeof((double, float, TimeSpan, TimeOnly, Ulid, Sku?)), isIndexed: true);
+        Loom.Core.Records.KeyFormat format = new(
+            typeof((double, float, TimeSpan, TimeOnly, Ulid, Sku?)),
+            isIndexed: true
+        );
         string text = format.Write((1.5, -2f, new TimeSpan(7), new TimeOnly(13, 5), Ulid.MinValue, (Sku?)null));
         Assert.That(
             text.Replace('\0', ' '),

@@ -1,5 +1,5 @@
+using Loom.Core.Model;
 using Loom.Jobs;
-using Loom.Store.Model;
 using Loom.Store.State;
 using Loom.Store.Tests.Hosting;
 using Loom.TestNodes;

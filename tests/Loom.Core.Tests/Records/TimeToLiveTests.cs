@@ -1,5 +1,5 @@
+using Loom.Core.Records;
 using Loom.Raft.Consensus;
-using Loom.Store.Records;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -1,8 +1,8 @@
+using Loom.Core.Model;
+using Loom.Core.Records;
+using Loom.Core.Transactions;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Model;
-using Loom.Store.Records;
-using Loom.Store.Transactions;
 using Loom.TestSupport;
 using NUnit.Framework;
 

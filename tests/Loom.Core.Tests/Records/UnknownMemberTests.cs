@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
-using Loom.Store.Records;
+using Loom.Core.Records;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using MessagePack;

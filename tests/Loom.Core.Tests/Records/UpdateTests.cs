@@ -1,5 +1,5 @@
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;

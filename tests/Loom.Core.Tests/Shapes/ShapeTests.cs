@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Loom.Store.Model;
-using Loom.Store.Records;
-using Loom.Store.Shapes;
-using Loom.Store.Subscriptions;
+using Loom.Core.Model;
+using Loom.Core.Records;
+using Loom.Core.Shapes;
+using Loom.Core.Subscriptions;
 using Loom.Testing;
 using Loom.TestNodes;
 using Loom.TestSupport;

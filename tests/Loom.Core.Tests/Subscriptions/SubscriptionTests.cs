@@ -1,5 +1,5 @@
+using Loom.Core.Subscriptions;
 using Loom.Core.Tests.Records;
-using Loom.Store.Subscriptions;
 using Loom.Store.Tests.Hosting;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Loom.Store.Records;
+using Loom.Core.Records;
 using NUnit.Framework;
 using static Loom.Core.Tests.Values.CommonTypes;
 

@@ -1,4 +1,4 @@
-using Loom.Store.Values;
+using Loom.Core.Values;
 using NUnit.Framework;
 using static Loom.Core.Tests.Values.Trials;
 

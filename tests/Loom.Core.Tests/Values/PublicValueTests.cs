@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Core.Records;
+using Loom.Core.Values;
 using Loom.Jobs;
 using Loom.Raft;
-using Loom.Store.Records;
-using Loom.Store.Values;
 using Loom.TestSupport;
 using NUnit.Framework;
 

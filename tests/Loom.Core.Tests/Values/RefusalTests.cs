@@ -6,7 +6,7 @@ using System.Runtime.Serialization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Loom.Store.Values;
+using Loom.Core.Values;
 using Loom.TestNodes;
 using MessagePack;
 using NUnit.Framework;

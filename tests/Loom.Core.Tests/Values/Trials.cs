@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Loom.Store.Records;
+using Loom.Core.Records;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Values;

@@ -124,7 +124,7 @@ internal sealed class DamagedLogTests
             {
                 if (record.EntryHeader is { Index: <= 45 or >= 60 } entry && which(entry.Index))
                 {
-                    file.Write(record.Place.Offset + RecordCodec.HeadBytes + 16, [(byte)~record.Payload.Span[16]]);
+                    file.Write(record.Place.Offset + LogRecordCodec.HeadBytes + 16, [(byte)~record.Payload.Span[16]]);
                 }
             }
         }

@@ -6,7 +6,7 @@ using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.AspNetCore.Records;
 using Loom.Client.Protos.Etcd;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Scenarios.Typed;
 

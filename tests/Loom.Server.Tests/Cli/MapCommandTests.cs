@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
 using Loom.Jobs;
-using Loom.Store.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,6 +1,6 @@
 using System.Text;
+using Loom.Core.Model;
 using Loom.Server.Cli;
-using Loom.Store.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Serialization;
-using Loom.Store.Model;
-using Loom.Store.Shapes;
+using Loom.Core.Model;
+using Loom.Core.Shapes;
 using Loom.Testing;
 using Loom.TestNodes;
 

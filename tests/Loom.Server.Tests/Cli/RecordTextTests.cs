@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Records;
-using Loom.Store.Records;
+using Loom.Core.Records;
 
 namespace Loom.Server.Tests.Cli;
 

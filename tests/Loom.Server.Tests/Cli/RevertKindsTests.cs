@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Loom.Core.Model;
 using Loom.Jobs;
-using Loom.Store.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,7 +1,7 @@
+using Loom.Core.Options;
 using Loom.S3;
 using Loom.Server.Configuration;
 using Loom.Store.Backups;
-using Loom.Store.Options;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,6 +1,6 @@
+using Loom.Core.Options;
 using Loom.Platform;
 using Loom.Server.Configuration;
-using Loom.Store.Options;
 
 namespace Loom.Server.Tests.Configuration;
 

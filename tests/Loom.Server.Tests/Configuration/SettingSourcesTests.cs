@@ -1,6 +1,6 @@
 using System.Collections;
+using Loom.Core.Options;
 using Loom.Server.Configuration;
-using Loom.Store.Options;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Configuration;

@@ -1,5 +1,5 @@
+using Loom.Core.Options;
 using Loom.Server.Configuration;
-using Loom.Store.Options;
 
 namespace Loom.Server.Tests.Configuration;
 

@@ -1,7 +1,7 @@
 using Loom.AspNetCore.Doctor;
+using Loom.Core.Subscriptions;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
-using Loom.Store.Subscriptions;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,6 +1,6 @@
+using Loom.Core.Options;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
-using Loom.Store.Options;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;

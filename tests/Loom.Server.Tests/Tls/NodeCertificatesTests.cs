@@ -1,9 +1,9 @@
 using System.Security.Cryptography.X509Certificates;
+using Loom.Core.Options;
 using Loom.Server.Certificates;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.Server.Tests.Configuration;
-using Loom.Store.Options;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,6 +1,6 @@
+using Loom.Core.Options;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
-using Loom.Store.Options;
 using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Tracing;

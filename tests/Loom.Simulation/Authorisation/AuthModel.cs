@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Simulation.Engine;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;

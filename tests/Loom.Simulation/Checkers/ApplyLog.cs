@@ -1,9 +1,10 @@
 using System.IO.Hashing;
+using Loom.Core.Commands;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 
 namespace Loom.Simulation.Checkers;
 

@@ -61,7 +61,7 @@ internal sealed class EntryKeys
         {
             PutOperation put => [Encoding.ASCII.GetString(put.Key.Span)],
             DeleteOperation { Range: { IsSingle: true } one } => [Encoding.ASCII.GetString(one.Start.Span)],
-            RangeOperation or ConflictOperation or Loom.Store.Model.IndexOperation => [],
+            RangeOperation or ConflictOperation or Loom.Core.Model.IndexOperation => [],
             _ => [AnyKey],
         };
 }

@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Raft.Proposals;
 using Loom.Simulation.Engine;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 
 namespace Loom.Simulation.Checkers;
 

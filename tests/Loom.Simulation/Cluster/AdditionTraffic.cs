@@ -1,7 +1,7 @@
+using Loom.Core.Model;
 using Loom.Raft.Proposals;
 using Loom.Simulation.Engine;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 
 namespace Loom.Simulation.Cluster;
 

@@ -36,7 +36,8 @@ internal sealed class EntryDamage(SimCluster cluster)
                     .Select(one => one.Place)
             )
             {
-                long offset = place.Offset + RecordCodec.HeadBytes + random.Below(place.Bytes - RecordCodec.HeadBytes);
+                long offset =
+                    place.Offset + LogRecordCodec.HeadBytes + random.Below(place.Bytes - LogRecordCodec.HeadBytes);
                 victim.Disk.FlipBit(SegmentHeader.PathOf(Directory, place.Sequence), offset, random.Below(8));
                 cluster.Coverage.EntriesDamaged++;
             }

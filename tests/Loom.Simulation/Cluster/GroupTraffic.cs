@@ -1,9 +1,9 @@
+using Loom.Core.Model;
+using Loom.Core.Transactions;
 using Loom.Raft.Proposals;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.Engine;
 using Loom.Store.Commands;
-using Loom.Store.Model;
-using Loom.Store.Transactions;
 
 namespace Loom.Simulation.Cluster;
 

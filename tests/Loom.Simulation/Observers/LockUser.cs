@@ -1,9 +1,9 @@
 using System.Text;
+using Loom.Core.Locks;
 using Loom.Raft;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
 using Loom.Store.Commands;
-using Loom.Store.Locks;
 
 namespace Loom.Simulation.Observers;
 

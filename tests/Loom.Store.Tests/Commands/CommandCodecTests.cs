@@ -1,4 +1,6 @@
 using CsCheck;
+using Loom.Core.Commands;
+using Loom.Core.Model;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.TestSupport;

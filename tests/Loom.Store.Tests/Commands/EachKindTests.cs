@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
+using Loom.Core.Hosting;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Hosting;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
@@ -39,7 +39,7 @@ internal sealed partial class EachKindTests
                                 new Transaction(
                                     [],
                                     [operation],
-                                    operation is Store.Model.IndexOperation ? [] : [operation]
+                                    operation is Loom.Core.Model.IndexOperation ? [] : [operation]
                                 )
                                 {
                                     MaxBytes = 1 << 20,

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Loom.Core.Model;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;

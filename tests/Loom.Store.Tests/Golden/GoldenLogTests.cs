@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using Loom.Core.Model;
 using Loom.Raft.Model;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.State;
 using Loom.TestSupport;
 using NUnit.Framework;

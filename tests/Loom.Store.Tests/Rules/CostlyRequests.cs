@@ -1,6 +1,6 @@
 using System.Text;
+using Loom.Core.Model;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using static Loom.TestSupport.RawIndexes;
 
 namespace Loom.Store.Tests.Rules;

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.Tests.Storage;

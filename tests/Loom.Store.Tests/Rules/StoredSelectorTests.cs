@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.Store.Mvcc;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -1,6 +1,6 @@
 using CsCheck;
+using Loom.Core.Model;
 using Loom.Raft;
-using Loom.Store.Model;
 using Loom.Store.State;
 using NUnit.Framework;
 

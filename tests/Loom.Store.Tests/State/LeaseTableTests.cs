@@ -1,5 +1,5 @@
+using Loom.Core.Model;
 using Loom.Raft;
-using Loom.Store.Model;
 using Loom.Store.State;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using CsCheck;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.Store.State;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -1,5 +1,5 @@
+using Loom.Core.Model;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;

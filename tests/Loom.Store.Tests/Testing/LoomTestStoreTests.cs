@@ -1,5 +1,5 @@
 using System.Text;
-using Loom.Store.Locks;
+using Loom.Core.Locks;
 using Loom.Testing;
 using NUnit.Framework;
 

@@ -5,7 +5,7 @@ namespace Loom.Store.Tests.Tracing;
 
 /// <summary>A write on the leader commits after 100 ms. The holder far took the last part, and the voter near the rest.</summary>
 [TestFixture]
-public sealed class WriteCausesTests
+internal sealed class WriteCausesTests
 {
     [TestCase(
         60,

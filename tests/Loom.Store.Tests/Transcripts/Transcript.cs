@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Store.Rules;

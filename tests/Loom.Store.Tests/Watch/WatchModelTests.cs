@@ -1,8 +1,8 @@
 using CsCheck;
+using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Tests.Rules;
 using Loom.Store.Watch;

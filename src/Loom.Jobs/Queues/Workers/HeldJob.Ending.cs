@@ -1,6 +1,6 @@
-using Loom.Store.Locks;
-using Loom.Store.Model;
-using Loom.Store.Records;
+using Loom.Core.Locks;
+using Loom.Core.Model;
+using Loom.Core.Records;
 
 namespace Loom.Jobs;
 

@@ -1,6 +1,6 @@
 using System.Runtime.ExceptionServices;
-using Loom.Store.Locks;
-using Loom.Store.Model;
+using Loom.Core.Locks;
+using Loom.Core.Model;
 
 namespace Loom.Jobs;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Loom.Store.Diagnostics;
+using Loom.Core.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;

@@ -1,6 +1,6 @@
 using DotNext.Threading;
-using Loom.Store.Locks;
-using Loom.Store.Model;
+using Loom.Core.Locks;
+using Loom.Core.Model;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

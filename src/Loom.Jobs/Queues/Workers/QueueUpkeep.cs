@@ -1,5 +1,5 @@
 using DotNext.Threading;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Jobs;
 

@@ -1,4 +1,4 @@
-using Loom.Store.Model;
+using Loom.Core.Model;
 using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
 namespace Loom.Jobs;

@@ -1,5 +1,5 @@
-using Loom.Store.Locks;
-using Loom.Store.Model;
+using Loom.Core.Locks;
+using Loom.Core.Model;
 
 namespace Loom.Jobs;
 

@@ -1,8 +1,8 @@
 using System.Reflection;
 using System.Text.Json;
 using DotNext.Threading;
-using Loom.Store.Locks;
-using Loom.Store.Model;
+using Loom.Core.Locks;
+using Loom.Core.Model;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;

@@ -1,6 +1,6 @@
 using System.CommandLine;
+using Loom.Core.Options;
 using Loom.Server.Configuration;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Cluster;
 

@@ -1,10 +1,10 @@
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Calls;
 using Loom.Client.Translation;
+using Loom.Core.Model;
 using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
-using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Data;
 

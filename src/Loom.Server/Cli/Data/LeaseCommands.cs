@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
+using Loom.Core.Model;
 using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Data;
 

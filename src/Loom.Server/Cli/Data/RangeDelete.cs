@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.Platform;
-using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Data;
 

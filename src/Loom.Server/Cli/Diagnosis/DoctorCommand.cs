@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Loom.AspNetCore.Doctor;
+using Loom.Core.Options;
 using Loom.Platform;
 using Loom.Store.Inspection;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Diagnosis;
 

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
 using Loom.Client.Protos.Etcd;
+using Loom.Core.Model;
 using Loom.Raft;
-using Loom.Store.Model;
 using Loom.Store.State;
 using AuthRole = Loom.Store.State.AuthRole;
 using Permission = Loom.Administration.Permission;

@@ -3,9 +3,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
 using Loom.Platform;
 using Loom.Server.Errors;
-using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Maps;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text;
 using Loom.AspNetCore.Records;
+using Loom.Core.Shapes;
 using Loom.Server.Errors;
-using Loom.Store.Shapes;
 
 namespace Loom.Server.Cli.Maps;
 

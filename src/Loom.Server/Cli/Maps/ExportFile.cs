@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Records;
-using Loom.Store.Shapes;
+using Loom.Core.Shapes;
 
 namespace Loom.Server.Cli.Maps;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
 using Loom.Platform;
 using Loom.Server.Errors;
-using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Maps;
 

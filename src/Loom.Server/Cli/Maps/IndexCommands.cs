@@ -2,10 +2,10 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Maps;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text;
-using Loom.Store.Model;
+using Loom.Core.Model;
 
 namespace Loom.Server.Cli.Maps;
 

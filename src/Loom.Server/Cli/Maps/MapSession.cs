@@ -1,8 +1,8 @@
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.Platform;
 using Loom.Server.Errors;
-using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Maps;
 

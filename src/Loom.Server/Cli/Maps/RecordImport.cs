@@ -1,9 +1,9 @@
 using System.CommandLine;
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
+using Loom.Core.Shapes;
 using Loom.Server.Errors;
-using Loom.Store.Model;
-using Loom.Store.Records;
-using Loom.Store.Shapes;
 
 namespace Loom.Server.Cli.Maps;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
 using Loom.Server.Cli.Shell;
-using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Maps;
 

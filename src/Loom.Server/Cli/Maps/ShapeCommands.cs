@@ -1,12 +1,12 @@
 using System.CommandLine;
 using System.Text;
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
+using Loom.Core.Shapes;
 using Loom.Platform;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store.Model;
-using Loom.Store.Records;
-using Loom.Store.Shapes;
 
 namespace Loom.Server.Cli.Maps;
 

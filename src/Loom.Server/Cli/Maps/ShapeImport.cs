@@ -1,6 +1,6 @@
 using Loom.AspNetCore.Records;
+using Loom.Core.Shapes;
 using Loom.Server.Cli.Shell;
-using Loom.Store.Shapes;
 
 namespace Loom.Server.Cli.Maps;
 

@@ -1,7 +1,7 @@
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Diagnosis;
-using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Revert;
 

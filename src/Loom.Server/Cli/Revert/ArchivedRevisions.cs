@@ -1,7 +1,7 @@
+using Loom.Core.Model;
 using Loom.Server.Cli.Data;
 using Loom.Store.Apply;
 using Loom.Store.Backups;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 

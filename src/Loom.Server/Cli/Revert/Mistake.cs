@@ -1,6 +1,6 @@
+using Loom.Core.Model;
 using Loom.Jobs;
 using Loom.Server.Cli.Data;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Server.Cli.Revert;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
 using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Data;
-using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Revert;
 

@@ -1,6 +1,6 @@
+using Loom.Core.Model;
 using Loom.Jobs;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 

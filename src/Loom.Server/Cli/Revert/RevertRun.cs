@@ -1,7 +1,7 @@
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.Jobs;
 using Loom.Server.Cli.Shell;
-using Loom.Store.Model;
-using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Revert;
 

@@ -1,9 +1,9 @@
+using Loom.Core.Records;
 using Loom.Platform;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Store.Apply;
 using Loom.Store.Inspection;
 using Loom.Store.Maintenance;
-using Loom.Store.Records;
 
 namespace Loom.Server.Cli.Revert;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
 using Loom.AspNetCore.Doctor;
+using Loom.Core.Options;
 using Loom.Server.Errors;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Shell;
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Loom.Core.Commands;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;

@@ -5,8 +5,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Client.Protos.Etcd;
+using Loom.Core.Options;
 using Loom.Server.Configuration;
-using Loom.Store.Options;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Loom.AspNetCore.Etcd.Translation;
-using Loom.Store.Model;
+using Loom.Core.Model;
 using Loom.TestSupport;
 using Wire = Loom.Client.Protos.Etcd;
 

@@ -1,0 +1,180 @@
+using Loom.Core.Records;
+using Loom.Core.Transactions;
+
+namespace Loom;
+
+/// <summary>
+/// Reads and writes inside the function that you pass to <c>CommitAsync</c>. Reads return data at once, all from one
+/// revision, and see the function's own writes. Writes are collected, and applied together when the function returns,
+/// but only if nothing that it has read has changed. Otherwise the function runs again with a new transaction.
+/// </summary>
+/// <remarks>
+/// <para>A transaction has one object for each key: a second read returns the object of the first, or the one that you
+/// have put since. The commit fails with <see cref="InvalidOperationException"/> if you have changed such an object and
+/// not put it, or if a read is still under way.</para>
+/// A transaction may have 50,000 operations and 1.5 MiB by default. Its function may read 10,000 separate keys and
+/// ranges, and a range or query may have any number of keys. After the function has returned, every method throws
+/// <see cref="InvalidOperationException"/>. To abort the transaction, throw an exception.
+/// </remarks>
+public sealed partial class LoomTransaction
+{
+    private List<MapIndexes>? maps;
+
+    internal LoomTransaction(TransactionReads reads) => Reads = reads;
+
+    internal TransactionReads Reads { get; }
+
+    /// <summary>The fence of the lock under which the transaction commits, if there is one.</summary>
+    internal FencedStore? Fence { get; init; }
+
+    /// <summary>
+    /// Whether a write of this transaction depends on the current date, while the store did not know the cluster's date
+    /// yet. The transaction's function then runs once more.
+    /// </summary>
+    internal bool LacksDate { get; set; }
+
+    /// <summary>
+    /// The leases that the transaction's puts with a time to live need, or null if it has no such put.
+    /// </summary>
+    internal PendingLeases? Leases { get; private set; }
+
+    /// <summary>The maps that the transaction writes.</summary>
+    internal IReadOnlyCollection<MapIndexes> Maps => maps ?? (IReadOnlyCollection<MapIndexes>)[];
+
+    internal Reader Reader => new(Reads.Store, Reads) { Owner = this };
+
+    /// <summary>Stores bytes under a key when the transaction commits.</summary>
+    /// <param name="key">The key. It must not be empty.</param>
+    /// <param name="value">The value. Do not change its bytes until the commit has returned.</param>
+    /// <param name="lease">A lease whose end deletes the key. By default, a key that the function has read keeps its
+    /// time to live, and any other has none.</param>
+    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, LeaseId lease = default) =>
+        Put(key, value, Named(lease), keep: null);
+
+    /// <summary>Deletes a key when the transaction commits. A key that does not exist is no error.</summary>
+    public void Delete(ReadOnlyMemory<byte> key) => Delete(KeyRange.Single(key));
+
+    /// <summary>Deletes all keys of a range when the transaction commits.</summary>
+    public void Delete(KeyRange range) => Add(new DeleteOperation(range));
+
+    /// <summary>
+    /// Reads a key with its bytes. The transaction commits only if the key is then unchanged, or still absent.
+    /// </summary>
+    /// <returns>
+    /// The key and its value, or null if the key does not exist. A key that this transaction has put has no revision
+    /// yet, and shows <see cref="long.MaxValue"/>. If it was put with a time to live, its lease is a placeholder that
+    /// is valid only inside this transaction.
+    /// </returns>
+    public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key) => Reader.GetAsync(key);
+
+    /// <summary>
+    /// Reads a range. The transaction commits only if no key of it has then changed, entered or left.
+    /// </summary>
+    /// <param name="query">
+    /// It must be sorted by key, and have no filters by revision. With a limit, the transaction reads and protects one
+    /// key more, and <see cref="RangeResult.TotalCount"/> is at most the limit plus one.
+    /// </param>
+    public ValueTask<RangeResult> RangeAsync(RangeQuery query)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        return Reads.RangeAsync(Reads.Store, query);
+    }
+
+    /// <summary>Adds a write. It may be a nested transaction with conditions of its own.</summary>
+    internal void Add(Operation write)
+    {
+        lock (Reads.Gate)
+        {
+            Reads.ThrowIfEnded();
+            Reads.Writes.Add(write);
+        }
+    }
+
+    /// <summary>
+    /// Throws if a map may be written only under a lock (<paramref name="ofMap"/>), and this transaction's commit would
+    /// not check that lock.
+    /// </summary>
+    internal void RequireFence(FencedStore? ofMap)
+    {
+        if (ofMap is not null && !ofMap.Token.Equals(Fence?.Token))
+        {
+            throw TransactionErrors.LacksFence();
+        }
+    }
+
+    internal void NoteWrite(MapIndexes map)
+    {
+        lock (Reads.Gate)
+        {
+            maps ??= [];
+            if (!maps.Contains(map))
+            {
+                maps.Add(map);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns a placeholder for the lease of a put with this time to live, or no lease if the time is infinite. The
+    /// commit replaces the placeholder.
+    /// </summary>
+    internal LeaseId LeaseFor(string map, TimeSpan timeToLive)
+    {
+        if (timeToLive == TimeSpan.MaxValue)
+        {
+            return LeaseId.None;
+        }
+
+        lock (Reads.Gate)
+        {
+            Reads.ThrowIfEnded();
+            Leases ??= new PendingLeases();
+            return Leases.Add(map, timeToLive);
+        }
+    }
+
+    private static LeaseId? Named(LeaseId lease) => lease == LeaseId.None ? null : lease;
+
+    /// <summary>
+    /// Adds the put of a key outside of a map. If this transaction has read the key, the put is an update, and so may
+    /// keep the key's lease and the stored members that its type does not know.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The new bytes.</param>
+    /// <param name="lease">The key's new lease. With null, an update keeps the lease that the key has.</param>
+    /// <param name="keep">Gets the stored bytes, and returns the new bytes with the members that an update must keep.
+    /// It is null if there is nothing to keep.</param>
+    private void Put(
+        ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte> value,
+        LeaseId? lease,
+        Func<ReadOnlyMemory<byte>, byte[]>? keep
+    )
+    {
+        PutOperation put = new(key, value) { Lease = lease ?? LeaseId.None };
+        long basis = keep is not null || (lease is null && HadLease(key)) ? BasisOf(key) : 0;
+        if (basis == 0)
+        {
+            Add(put);
+            return;
+        }
+
+        Plan(async reader =>
+        {
+            KeyValue? old = await reader.GetValueAsync(key).ConfigureAwait(false);
+            return put with
+            {
+                Value = keep is not null && Updates.Continues(basis, old) ? keep(old.Value) : value,
+                KeepLease = lease is null && Updates.KeepsLease(basis, old),
+            };
+        });
+    }
+
+    private bool HadLease(ReadOnlyMemory<byte> key)
+    {
+        lock (Reads.Gate)
+        {
+            return Reads.HadLease(KeyRange.Single(key));
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using System.Text.Json;
+using Loom.Core.Transactions;
+using Loom.Core.Values;
+
+namespace Loom.Core.Records;
+
+/// <summary>A value that a transaction's function has read or put, with the serializer that can show its changes.</summary>
+internal sealed class TrackedRecord<T>(T value, ILoomSerializer<T> serializer) : TrackedValue
+{
+    private static readonly bool IsImmutableType = ObjectChanges.IsImmutable(typeof(T));
+
+    // A caller may reuse or free the memory of bytes and JSON after a put. And an object comes back as another type.
+    private static readonly bool IsShareableType =
+        RawBytes<T>.Instance is null
+        && typeof(T) != typeof(object)
+        && typeof(T) != typeof(JsonElement)
+        && typeof(T) != typeof(JsonDocument);
+
+    public T Value => value;
+
+    /// <summary>Reads the value again from what is stored. If it is null, the serializer alone does that.</summary>
+    public Func<T>? Restore { get; init; }
+
+    public override object? MutableObject { get; } = !typeof(T).IsValueType && CanChange(value) ? value : null;
+
+    public override bool IsShareable => IsShareableType;
+
+    private ILoomSerializer<T> Serializer => serializer;
+
+    /// <summary>Returns whether the commit must look for changes of this value.</summary>
+    public static bool CanChange(T value) =>
+        IsShareableType
+        && value is not null
+        && !(IsImmutableType && (typeof(T).IsValueType || value.GetType() == typeof(T)));
+
+    public static ValueFormat FormatOf(ILoomSerializer<T> serializer) =>
+        (serializer as JsonValues<T>)?.Format ?? serializer as ValueFormat ?? new OtherFormat<T>(serializer);
+
+    public override bool HasTypeOf(TrackedValue other) =>
+        other is TrackedRecord<T> typed && typed.Serializer.GetType() == serializer.GetType();
+
+    public override string? FindChange() =>
+        CanChange(value) && ObjectChanges.Find(FormatOf(serializer), value!, Bytes, CreateCopy) is { } path
+            ? TypeFacts.NameOf(typeof(T)) + path
+            : null;
+
+    private object CreateCopy() => (Restore is null ? serializer.Deserialize(Bytes) : Restore())!;
+}

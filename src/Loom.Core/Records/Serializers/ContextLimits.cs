@@ -1,0 +1,122 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Core.Values;
+
+namespace Loom.Core.Records;
+
+/// <summary>Refuses the types whose stored records a <c>JsonSerializerContext</c> would read wrongly.</summary>
+/// <remarks>
+/// <para>The round-trip test of a value cannot find these faults, because the record in question was written by another
+/// version or another process. There are two:</para>
+/// <list type="bullet">
+/// <item>The context's code sets each <c>init</c> property, also one that the JSON lacks. So an older record would get
+/// 0 or null in place of the property's default (findings/json-context-init-default.sh).</item>
+/// <item>The context skips a private setter. So a stored 100 would be read as 0, which an update would then write
+/// back.</item>
+/// </list>
+/// </remarks>
+internal static class ContextLimits
+{
+    /// <summary>
+    /// Checks a type and all types in it. The set <paramref name="seen"/> holds those that were checked already.
+    /// </summary>
+    /// <exception cref="NotSupportedException">The type, or one in it, has such a property.</exception>
+    public static void Require(JsonTypeInfo type, HashSet<Type> seen)
+    {
+        if (
+            type.Kind == JsonTypeInfoKind.None
+            || type.Options.TypeInfoResolver is StateResolver
+            || !seen.Add(type.Type)
+        )
+        {
+            return;
+        }
+
+        if (type.Properties.FirstOrDefault(member => LosesDefault(member, type)) is { } lost)
+        {
+            throw ValueErrors.Refuse(
+                $"A JsonSerializerContext ignores the default of {type.Type.Name}.{JsonFaults.NameOf(lost)} in a record that lacks this property",
+                "Replace its init with set, or make it a constructor parameter with that default."
+            );
+        }
+
+        if (type.Properties.FirstOrDefault(member => HasSkippedSetter(member, type)) is { } skipped)
+        {
+            throw ValueErrors.Refuse(
+                $"A JsonSerializerContext would store {type.Type.Name}.{JsonFaults.NameOf(skipped)} and not read it back, because its setter is not public",
+                "Give it a public setter, or a parameter in a [JsonConstructor]. Only if it need not be stored, mark it with [JsonIgnore]."
+            );
+        }
+
+        Type?[] inner =
+        [
+            Nullable.GetUnderlyingType(type.Type) ?? type.ElementType,
+            .. type
+                .Properties.Where(member => JsonMemberNames.IsNested(member, type))
+                .Select(member => member.PropertyType),
+            .. type.PolymorphismOptions?.DerivedTypes.Select(named => named.DerivedType) ?? [],
+        ];
+        foreach (Type one in inner.OfType<Type>())
+        {
+            if (type.Options.TryGetTypeInfo(one, out JsonTypeInfo? info))
+            {
+                Require(info, seen);
+            }
+        }
+    }
+
+    private static bool HasSkippedSetter(JsonPropertyInfo member, JsonTypeInfo owner) =>
+        member.Get is not null
+        && !owner.Type.IsAbstract
+        && !JsonFaults.IsReadBack(member, owner)
+        && Array.Exists(StateField.Of(owner.Type), field =>
+            field is { IsAutomatic: true, IsIgnored: false, Property.CanWrite: true }
+            && field.Name == JsonFaults.NameOf(member)
+        );
+
+    /// <summary>
+    /// Returns whether a member is an <c>init</c> property with a default value. Only a new object shows the default,
+    /// so if no object can be created, the property is assumed to have one.
+    /// </summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "The getter boxes this struct, so it exists.")]
+    private static bool LosesDefault(JsonPropertyInfo member, JsonTypeInfo owner)
+    {
+        if (member is not { AssociatedParameter.IsMemberInitializer: true, IsRequired: false, Get: { } get })
+        {
+            return false;
+        }
+
+        if (owner.ConstructorAttributeProvider is not ConstructorInfo constructor)
+        {
+            return !owner.Type.IsValueType;
+        }
+
+        try
+        {
+            object? value = get(constructor.Invoke([.. constructor.GetParameters().Select(SampleOf)]));
+            return value is not null
+                && (
+                    !member.PropertyType.IsValueType
+                    || Nullable.GetUnderlyingType(member.PropertyType) is not null
+                    || !value.Equals(RuntimeHelpers.GetUninitializedObject(member.PropertyType))
+                );
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            return true;
+        }
+    }
+
+    /// <summary>
+    /// Returns a sample argument for a constructor parameter. Where that is easy, it is not 0 or null, because a
+    /// default may be computed from the parameter.
+    /// </summary>
+    private static object? SampleOf(ParameterInfo parameter) =>
+        parameter.ParameterType is { IsEnum: false } type
+        && Type.GetTypeCode(type) is (>= TypeCode.Boolean and <= TypeCode.Decimal) or TypeCode.String
+            ? Convert.ChangeType(1, type, CultureInfo.InvariantCulture)
+            : null;
+}

@@ -1,0 +1,176 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Core.Values;
+
+namespace Loom.Core.Records;
+
+/// <summary>
+/// Knows which JSON member names a type reads, so that the unknown members of a stored value can be found. It needs
+/// only the serializer's metadata, so it works in a native program. A type with its own converter has no such metadata,
+/// and is trusted.
+/// </summary>
+/// <param name="type">The metadata of an object or a collection.</param>
+/// <param name="isDerived">Whether a type discriminator has chosen this type. The discriminator then counts as a known
+/// member too.</param>
+/// <param name="tag">The name of the discriminator.</param>
+internal sealed class JsonMemberNames(JsonTypeInfo type, string? tag, bool isDerived = false)
+{
+    private static readonly ConditionalWeakTable<JsonTypeInfo, JsonMemberNames> All = [];
+
+    private readonly bool takesAll =
+        type.Kind == JsonTypeInfoKind.Object && type.Properties.Any(member => member.IsExtensionData);
+
+    private readonly string[] removed = LoomRemovedAttribute.NamesOf(type.Type);
+
+    public JsonTypeInfo Type => type;
+
+    /// <summary>The name of the type discriminator, or null if the type has no derived types.</summary>
+    public string? Tag => tag;
+
+    /// <summary>
+    /// The known members of a collection's elements. It is null if this is no collection, or its elements have no
+    /// members.
+    /// </summary>
+    public JsonMemberNames? Element => field ??= type.ElementType is { } element ? Inner(element) : null;
+
+    // This is built at its first use, because a type may hold itself. A member with [JsonIgnore] has no accessors.
+    private Dictionary<string, Member> Members =>
+        field ??= type
+            .Properties.Where(one => !one.IsExtensionData && (one.Get is not null || one.Set is not null))
+            .ToDictionary(
+                one => one.Name,
+                one => new Member(one.Name, IsNested(one, type) ? Inner(one.PropertyType) : null),
+                type.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal
+            );
+
+    // The name of each property in UTF-8, and what Find returns for it.
+    private (byte[] Name, Member? Member)[] InOrder =>
+        field ??=
+            type.Kind == JsonTypeInfoKind.Object
+                ? [.. type.Properties.Select(one => (Encoding.UTF8.GetBytes(one.Name), Find(one.Name)))]
+                : [];
+
+    private Dictionary<string, JsonMemberNames> Derived =>
+        field ??= type.PolymorphismOptions!.DerivedTypes.Where(one => one.TypeDiscriminator is not null)
+            .ToDictionary(
+                one => one.TypeDiscriminator!.ToString()!,
+                one => new JsonMemberNames(type.Options.GetTypeInfo(one.DerivedType), tag, isDerived: true)
+            );
+
+    /// <summary>Returns the known members of a type, or null if its values have no members.</summary>
+    public static JsonMemberNames? Of(JsonTypeInfo type)
+    {
+        if (type.Kind == JsonTypeInfoKind.None)
+        {
+            return null;
+        }
+
+        if (TypeFacts.OptionalOf(type.Type) is { } inner)
+        {
+            return Of(type.Options.GetTypeInfo(inner));
+        }
+
+        return All.GetValue(type, static one => new(one, one.PolymorphismOptions?.TypeDiscriminatorPropertyName));
+    }
+
+    /// <summary>
+    /// Returns whether a member is written and read back by the metadata of its type, and not by a converter of its
+    /// own.
+    /// </summary>
+    public static bool IsNested(JsonPropertyInfo member, JsonTypeInfo owner) =>
+        member is { Get: not null, CustomConverter: null } && JsonFaults.IsReadBack(member, owner);
+
+    /// <summary>Returns the derived type that a discriminator's value names, or this type if it names none.</summary>
+    public JsonMemberNames Named(string? name) => name is null ? this : Derived.GetValueOrDefault(name, this);
+
+    /// <summary>
+    /// Returns the type as which a stored object is read: the one that its discriminator names, or this one.
+    /// </summary>
+    public JsonMemberNames ReaderOf(JsonElement stored) =>
+        tag is not null && stored.TryGetProperty(tag, out JsonElement name) ? Named(name.ToString()) : this;
+
+    /// <summary>
+    /// Returns the JSON member with this name, or null if the type does not know it, and would skip it when it is
+    /// deserialized.
+    /// </summary>
+    public Member? Find(string name)
+    {
+        bool isDiscriminator = isDerived && name == tag;
+        bool isReference = type.Options.ReferenceHandler is not null && name is "$id" or "$ref";
+        if (isDiscriminator || isReference)
+        {
+            return new Member(name, null);
+        }
+
+        if (type.Kind == JsonTypeInfoKind.Dictionary)
+        {
+            return new Member(name, Element);
+        }
+
+        if (type.Kind != JsonTypeInfoKind.Object)
+        {
+            return new Member(name, name == "$values" ? this : null);
+        }
+
+        if (Members.TryGetValue(name, out Member known))
+        {
+            return known;
+        }
+
+        return takesAll ? new Member(name, null) : null;
+    }
+
+    /// <summary>Returns whether the type declares that it no longer needs a stored member.</summary>
+    public bool HasRemoved(string name) => removed.Contains(name);
+
+    /// <summary>
+    /// Returns the name of a member that the type skips, at any depth, or null if it reads the whole value.
+    /// </summary>
+    /// <param name="stored">The stored value.</param>
+    /// <param name="countsRemoved">Whether to return a member that is declared as removed too.</param>
+    public string? FirstUnknown(JsonElement stored, bool countsRemoved = false)
+    {
+        if (stored.ValueKind != JsonValueKind.Object)
+        {
+            return stored.ValueKind == JsonValueKind.Array && Element is { } element
+                ? element.FirstUnknownInList(stored, countsRemoved)
+                : null;
+        }
+
+        JsonMemberNames reader = ReaderOf(stored);
+        int place = 0;
+        foreach (JsonProperty member in stored.EnumerateObject())
+        {
+            Member? known = reader.Find(member, place++);
+            string? unknown = known is null
+                ? member.Name
+                : known.Value.Inner?.FirstUnknown(member.Value, countsRemoved);
+            if (unknown is not null && (countsRemoved || known is not null || !reader.HasRemoved(unknown)))
+            {
+                return unknown;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the type's member for a property of stored JSON, or null if the type does not know it. It first tries
+    /// the member at the same position. Stored objects usually have the type's order, and their names then need not be
+    /// allocated as strings.
+    /// </summary>
+    private Member? Find(JsonProperty stored, int place) =>
+        place < InOrder.Length && stored.NameEquals(InOrder[place].Name) ? InOrder[place].Member : Find(stored.Name);
+
+    private string? FirstUnknownInList(JsonElement list, bool countsRemoved) =>
+        list.EnumerateArray().Select(one => FirstUnknown(one, countsRemoved)).FirstOrDefault(name => name is not null);
+
+    private JsonMemberNames? Inner(Type inner) => Of(type.Options.GetTypeInfo(inner));
+
+    /// <summary>A JSON member that a type knows, and so reads when it is deserialized.</summary>
+    /// <param name="Name">The name as the type writes it. The stored name may differ in case.</param>
+    /// <param name="Inner">The known members of its value, or null if that value has no members.</param>
+    internal readonly record struct Member(string Name, JsonMemberNames? Inner);
+}

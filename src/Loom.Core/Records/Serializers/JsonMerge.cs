@@ -1,0 +1,229 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+
+namespace Loom.Core.Records;
+
+/// <summary>
+/// Copies the JSON members that a type does not know from a stored value into the value that replaces it. So an update
+/// by an older version of an application keeps what a newer version has added.
+/// </summary>
+/// <remarks>
+/// Each unknown member must go back into the object that it came from. An object is matched by its property name or its
+/// dictionary key. An element of a list has neither, so it is matched by its known members. If a match is not certain,
+/// the update drops the members that are declared as removed, and fails if it is still not certain.
+/// </remarks>
+internal sealed class JsonMerge(JsonDocumentOptions parsing, bool keepsRemoved)
+{
+    private readonly List<Change> changes = [];
+
+    /// <summary>
+    /// Returns the JSON <paramref name="next"/>, extended by the members of the JSON <paramref name="stored"/> that
+    /// <paramref name="type"/> does not know, so that an update does not drop them.
+    /// </summary>
+    /// <exception cref="LoomException">OutdatedMap: it is not certain to which object a member belongs now.</exception>
+    public static byte[] Keep(JsonMemberNames type, string key, ReadOnlyMemory<byte> stored, byte[] next)
+    {
+        JsonSerializerOptions options = type.Type.Options;
+        JsonDocumentOptions parsing = new()
+        {
+            MaxDepth = options.MaxDepth,
+            AllowTrailingCommas = true,
+            CommentHandling = JsonCommentHandling.Skip,
+        };
+        using JsonDocument? old = TryParse(stored, parsing);
+        if (old is null || type.FirstUnknown(old.RootElement, countsRemoved: true) is null)
+        {
+            return next;
+        }
+
+        // Each write numbers the references anew, so one inside an unknown member would lead to another object.
+        if (options.ReferenceHandler is not null && options.ReferenceHandler != ReferenceHandler.IgnoreCycles)
+        {
+            return type.FirstUnknown(old.RootElement) is { } unknown
+                ? throw TypedErrors.CannotKeep(key, unknown, "JSON with a ReferenceHandler")
+                : next;
+        }
+
+        (JsonNode merged, Change? uncertain) = new JsonMerge(parsing, keepsRemoved: true).Run(
+            type,
+            old.RootElement,
+            next
+        );
+        if (uncertain is not null)
+        {
+            (merged, uncertain) = new JsonMerge(parsing, keepsRemoved: false).Run(type, old.RootElement, next);
+        }
+
+        return uncertain is { } change
+            ? throw TypedErrors.Unmatched(key, change.Unknown!, change.Type)
+            : Encoding.UTF8.GetBytes(merged.ToJsonString(options));
+    }
+
+    private (JsonNode Merged, Change? Uncertain) Run(JsonMemberNames type, JsonElement stored, byte[] next)
+    {
+        JsonNode merged = JsonNode.Parse(next, null, parsing)!;
+        Visit(type, stored, merged);
+        return (merged, FindUncertain());
+    }
+
+    /// <summary>
+    /// Parses a stored value, or returns null if it is not JSON. That happens if a transaction has read other bytes,
+    /// and puts a typed value in their place.
+    /// </summary>
+    private static JsonDocument? TryParse(ReadOnlyMemory<byte> stored, JsonDocumentOptions parsing)
+    {
+        try
+        {
+            return JsonDocument.Parse(stored, parsing);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static string TextOf(JsonNode? value) => value?.ToJsonString() ?? "null";
+
+    /// <summary>Returns the JSON that this type would write for a stored value that it has not changed.</summary>
+    private static string AsWritten(JsonMemberNames type, JsonElement stored)
+    {
+        try
+        {
+            return TextOf(JsonSerializer.SerializeToNode(stored.Deserialize(type.Type), type.Type));
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            // A getter may throw on an old value. That must not stop the update that fixes the value.
+            return stored.GetRawText();
+        }
+    }
+
+    /// <summary>
+    /// Returns an updated JSON object whose unknown members cannot safely be kept, because the update may have moved
+    /// the object, or null if there is none. An object may have moved if its old value is now in another place, or its
+    /// place has the old value of another object. Null counts as a value, so this also finds an object that is gone
+    /// while another is new.
+    /// </summary>
+    private Change? FindUncertain()
+    {
+        HashSet<(Type, string?)> left = [.. changes.Select(change => (change.Type, change.Before))];
+        HashSet<(Type, string?)> came = [.. changes.Select(change => (change.Type, change.After))];
+        return changes.Find(one =>
+            one.Unknown is not null && (came.Contains((one.Type, one.Before)) || left.Contains((one.Type, one.After)))
+        );
+    }
+
+    /// <summary>
+    /// Copies the JSON members that <paramref name="type"/> does not know from a stored value into the new value at the
+    /// same place of the document. For a removed value <paramref name="next"/> is null, and for a new value
+    /// <paramref name="stored"/> is the default.
+    /// </summary>
+    private void Visit(JsonMemberNames? type, JsonElement stored, JsonNode? next)
+    {
+        if (type?.Element is { } element && (stored.ValueKind == JsonValueKind.Array || next is JsonArray))
+        {
+            JsonElement[] elements = stored.ValueKind == JsonValueKind.Array ? [.. stored.EnumerateArray()] : [];
+            VisitList(element, elements, next as JsonArray ?? []);
+        }
+        else if (type is not null)
+        {
+            VisitObject(type, stored, next as JsonObject);
+        }
+    }
+
+    private void VisitObject(JsonMemberNames type, JsonElement stored, JsonObject? next)
+    {
+        JsonMemberNames? reader = stored.ValueKind == JsonValueKind.Object ? type.ReaderOf(stored) : null;
+        JsonMemberNames? writer = next is null ? null : type.Named(type.Tag is { } tag ? next[tag]?.ToString() : null);
+        if (reader is not null && writer is not null && reader != writer)
+        {
+            // A value of another derived type is another object.
+            VisitObject(type, stored, null);
+            VisitObject(type, default, next);
+        }
+        else if ((reader ?? writer) is { } actual)
+        {
+            string? before = reader is null ? null : AsWritten(type, stored);
+            string? after = next?.ToJsonString();
+            string? unknown = VisitMembers(actual, reader is null ? [] : [.. stored.EnumerateObject()], next ?? []);
+            if (before != after)
+            {
+                // A derived value may move to a place of its own type, or of its base type.
+                changes.Add(new Change(type.Type.Type, before, after, unknown));
+                changes.Add(new Change(actual.Type.Type, before, after, unknown));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Copies the members that <paramref name="type"/> does not know from one stored JSON object into the object that
+    /// replaces it, and does the same inside the members that it knows.
+    /// </summary>
+    /// <returns>The name of an unknown member of this object itself, or null if it has none.</returns>
+    private string? VisitMembers(JsonMemberNames type, JsonProperty[] stored, JsonObject next)
+    {
+        HashSet<string> added = [.. next.Select(member => member.Key)];
+        string? unknown = null;
+        foreach ((int place, JsonProperty member) in stored.Index())
+        {
+            if (type.Find(member.Name) is { } known)
+            {
+                added.Remove(known.Name);
+                Visit(known.Inner, member.Value, next[known.Name]);
+                continue;
+            }
+
+            if (!keepsRemoved && type.HasRemoved(member.Name))
+            {
+                continue;
+            }
+
+            // The unknown member keeps its position, because a type discriminator must stay first.
+            unknown = member.Name;
+            next.Remove(unknown);
+            next.Insert(Math.Min(place, next.Count), unknown, JsonNode.Parse(member.Value.GetRawText(), null, parsing));
+        }
+
+        foreach (string name in added)
+        {
+            Visit(type.Find(name)?.Inner, default, next[name]);
+        }
+
+        return unknown;
+    }
+
+    private void VisitList(JsonMemberNames type, JsonElement[] stored, JsonArray next)
+    {
+        // If the number of equal elements has changed, nothing tells which of them are the old ones.
+        ILookup<string, int> places = Enumerable.Range(0, next.Count).ToLookup(place => TextOf(next[place]));
+        Dictionary<int, int> found = Enumerable
+            .Range(0, stored.Length)
+            .GroupBy(place => AsWritten(type, stored[place]))
+            .Where(equal => equal.Count() == places[equal.Key].Count())
+            .SelectMany(equal => equal.Zip(places[equal.Key]))
+            .ToDictionary();
+        if (found.Count < stored.Length && found.Count < next.Count)
+        {
+            // Elements were changed, and one of them may now look as another did before.
+            found = found.Where(pair => pair.Key == pair.Value).ToDictionary();
+        }
+
+        for (int place = 0; place < stored.Length; place++)
+        {
+            Visit(type, stored[place], found.TryGetValue(place, out int now) ? next[now] : null);
+        }
+
+        foreach (int place in Enumerable.Range(0, next.Count).Except(found.Values))
+        {
+            Visit(type, default, next[place]);
+        }
+    }
+
+    /// <summary>
+    /// How an update has changed the object at one place of a JSON document: the members that its type knows, as JSON
+    /// before and after, and the name of one that it does not know. A side is null if the place has no object then.
+    /// </summary>
+    private sealed record Change(Type Type, string? Before, string? After, string? Unknown);
+}

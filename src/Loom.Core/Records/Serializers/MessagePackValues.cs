@@ -1,0 +1,66 @@
+using System.Runtime.Serialization;
+using Loom.Core.Shapes;
+using Loom.Core.Values;
+using MessagePack;
+
+namespace Loom.Core.Records;
+
+/// <summary>The serializer for MessagePack. It reads each value back, and refuses one that differs.</summary>
+internal sealed class MessagePackValues<T>(
+    MessagePackSerializerOptions options,
+    MessagePackSerializerOptions strict,
+    MessagePackSerializerOptions strictUnlessRemoved,
+    Func<Type, ValueShape> describe
+) : ValueFormat(typeof(T)), ILoomSerializer<T>, IKeepsUnknown, ITestsItself, IHasShape
+{
+    private static ValueShape? shape;
+
+    public ValueShape Shape => shape ??= describe(typeof(T));
+
+    public override string IgnoreAttribute => "[IgnoreDataMember]";
+
+    public override string FixOfMember =>
+        "MessagePack sets only public members. Give it a public getter, and a public setter or a parameter in the constructor, which must not change the value. Or use the default JSON, which stores private members too.";
+
+    public override string FixOfDerived(string baseType, string derived) =>
+        $"Make {baseType} abstract, and mark it with MessagePack's [Union(0, typeof({derived}))].";
+
+    public override bool Ignores(StateField field) =>
+        field.IsIgnored
+        || field.Find<IgnoreDataMemberAttribute>() is not null
+        || field.Find<IgnoreMemberAttribute>() is not null;
+
+    public byte[] Serialize(T value) =>
+        value is null ? MessagePackSerializer.Serialize(value, options) : WriteTested(value);
+
+    public T Deserialize(ReadOnlyMemory<byte> bytes) =>
+        MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");
+
+    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next) =>
+        FirstUnknown(key, stored, strict) is { } member
+            ? throw TypedErrors.CannotKeep(key, member, "MessagePack")
+            : next;
+
+    public string? FirstUnknown(ReadOnlyMemory<byte> stored) => FirstUnknown("", stored, strictUnlessRemoved);
+
+    protected override byte[] Write(object value) => MessagePackSerializer.Serialize((T)value, options);
+
+    protected override object? Read(byte[] bytes) => MessagePackSerializer.Deserialize<T>(bytes, options);
+
+    private string? FirstUnknown(string key, ReadOnlyMemory<byte> stored, MessagePackSerializerOptions refusing)
+    {
+        try
+        {
+            _ = MessagePackSerializer.Deserialize<T>(stored, refusing);
+            return null;
+        }
+        catch (MessagePackSerializationException wrapped)
+        {
+            // In rare cases MessagePack uses names of its own, as for a hidden member. If the type writes the same
+            // bytes again, it lacks no member.
+            return Write(Serializers.Read(this, key, stored)!).AsSpan().SequenceEqual(stored.Span)
+                ? null
+                : wrapped.GetBaseException().Message;
+        }
+    }
+}
