@@ -22,6 +22,7 @@ internal static class GoldenScripts
             .. Directory.EnumerateFiles(Path.Combine(AppContext.BaseDirectory, "Transcripts")).Select(FromTranscript),
             ("counters", Counters),
             ("groups", Groups),
+            ("conditions", Comparisons),
             ("leases", Leases),
             ("limits", Limits),
             ("tokens", Tokens),
@@ -87,28 +88,30 @@ internal static class GoldenScripts
             log.Add(new TransactionCommand(TransactionGroup.Of([one, writes])));
             log.Add(new TransactionCommand(TransactionGroup.Of([writes, one, writes])));
         }
+    }
 
-        foreach (CompareOperator relation in Enum.GetValues<CompareOperator>())
+    /// <summary>The transcripts test most conditions in read-only transactions, which never reach the log.</summary>
+    private static void Comparisons(GoldenLog log)
+    {
+        log.Add(new LeaseGrantCommand(2, 60));
+        log.Add(Put("a1", "2") with { Lease = new(2) }, Put("a2", "1"));
+        log.Add(Put("a2", "3"));
+        IEnumerable<Compare> conditions =
+            from range in (KeyRange[])
+                [
+                    KeyRange.Single("a1"),
+                    KeyRange.Single("a2"),
+                    KeyRange.Single("absent"),
+                    KeyRange.Prefix("a"),
+                    KeyRange.Prefix("none"),
+                ]
+            from target in Enum.GetValues<CompareTarget>()
+            from relation in Enum.GetValues<CompareOperator>()
+            from number in (int[])[0, 2]
+            select new Compare(range, target, relation, number, Utf8($"{number}"));
+        foreach (Compare condition in conditions)
         {
-            for (int offset = -1; offset <= 1; offset++)
-            {
-                log.Add(
-                    new TransactionCommand(
-                        writes with
-                        {
-                            Compares = [new(KeyRange.Prefix("a"), CompareTarget.Count, relation, 1 + offset)],
-                        }
-                    )
-                );
-                log.Add(
-                    new TransactionCommand(
-                        writes with
-                        {
-                            Compares = [new(KeyRange.Prefix("a"), CompareTarget.Mod, relation, log.Revision + offset)],
-                        }
-                    )
-                );
-            }
+            log.Add(new TransactionCommand(new([condition], [Delete("none")], [])));
         }
     }
 
@@ -153,6 +156,8 @@ internal static class GoldenScripts
 
         log.Add(new UserAddCommand("", default, false));
         log.Add(new RoleCommand(true, ""));
+        log.Add(new RoleCommand(true, "twice"));
+        log.Add(new RoleCommand(true, "twice"));
         log.Add(new DeleteCommand(Delete("k")) { Budget = new(1000) });
         log.Add(new CompactCommand(2) { Erases = true });
         log.Add(new CompactCommand(1) { Erases = true });
