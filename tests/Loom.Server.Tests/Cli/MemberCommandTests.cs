@@ -22,7 +22,9 @@ internal sealed class MemberCommandTests
     public async Task StartAsync()
     {
         cluster = ServeKind.NewThree();
-        await cluster.StartAllAsync();
+
+        // The test runner prints what a fixture logs outside its tests, also if they all pass.
+        await cluster.StartAllWithAsync("--log-level", "error");
     }
 
     [OneTimeTearDown]
