@@ -65,6 +65,27 @@ internal sealed class FeatureGateTests
     }
 
     [Test]
+    public async Task A_raise_counts_only_once_it_is_committed_and_the_largest_write_still_fits()
+    {
+        PutCommand put = new(new PutOperation("k"u8.ToArray(), new byte[2000]));
+        LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
+        await using ImmediateNode node = new(machine) { CommittedLevel = FeatureLevel.First };
+        await using StoreReplica replica = new(
+            node,
+            machine,
+            new LoomOptions { MaxRequestBytes = CommandWriter.Encode(put).Length }
+        );
+        node.Configuration = node.Configuration with { FeatureLevel = FeatureLevel.Invented };
+
+        _ = await replica.ProposeAsync(put, default);
+        Assert.That(CommandReader.Decode(node.LastPayload).Level, Is.EqualTo(FeatureLevel.First));
+
+        node.CommittedLevel = FeatureLevel.Invented;
+        _ = await replica.ProposeAsync(put, default);
+        Assert.That(CommandReader.Decode(node.LastPayload).Level, Is.EqualTo(FeatureLevel.Invented));
+    }
+
+    [Test]
     [Category(Tier.Slow)]
     public async Task A_new_cluster_has_the_newest_level_and_an_upgraded_or_restored_one_keeps_its_own()
     {

@@ -85,6 +85,9 @@ internal sealed class ImmediateNode : IRaftNode
     /// <summary>The bytes of the command that was applied last.</summary>
     public ReadOnlyMemory<byte> LastPayload => entry[0].Payload;
 
+    /// <summary>The level that the status reports, or null if the configuration counts as committed.</summary>
+    public int? CommittedLevel { get; set; }
+
     /// <summary>How many of them asked for the reserve (S6).</summary>
     public long Reserved { get; private set; }
 
@@ -117,7 +120,7 @@ internal sealed class ImmediateNode : IRaftNode
                     NoQuorum = NoQuorum,
                     LastIndex = index,
                     CommitIndex = index,
-                    FeatureLevel = Configuration.FeatureLevel,
+                    FeatureLevel = CommittedLevel ?? Configuration.FeatureLevel,
                     AppliedIndex = index,
                     ClusterTime = lastStamp,
                     LogTime = Stamp,

@@ -40,14 +40,14 @@ internal static class CommandWriter
     /// </summary>
     public const int ReadsValuesFlag = 16;
 
-    /// <summary>The bytes that the date and the budget add to an encoded command.</summary>
-    public const int TrailerBytes = 9 + 5 + 9;
-
     /// <summary>The max size of the buffer that a thread keeps for its next command.</summary>
     private const int MaxKeptBytes = 64 << 10;
 
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? kept;
+
+    /// <summary>Returns the bytes that the date, the budget and the level add. They do not count as part of a request.</summary>
+    public static int TrailerBytes(int level) => 9 + 5 + 9 + (level == FeatureLevel.First ? 0 : 1);
 
     public static byte[] Encode(Command command)
     {
@@ -232,7 +232,7 @@ internal static class CommandWriter
     {
         if (command is PutCommand put)
         {
-            return put.Put.Key.Length + put.Put.Value.Length + 40 + TrailerBytes;
+            return put.Put.Key.Length + put.Put.Value.Length + 40 + TrailerBytes(FeatureLevel.Newest);
         }
 
         return command is ImportRecords step ? ImportStepCodec.EstimateBytes(step) : 256;

@@ -526,14 +526,15 @@ internal sealed partial class StoreReplica
 
         // An expiry must not wait behind large writes, and the leader has only one under way.
         bool isFirstTry = !isLarge && command is not LeaseExpireCommand;
+        int level = features.Level;
         ReadOnlySpan<byte> payload = CommandWriter.Write(
             command,
             AgreedDate(),
             maintenance.WriteBudget,
             isFirstTry,
-            features.Level
+            level
         );
-        bytes = payload.Length - CommandWriter.TrailerBytes;
+        bytes = payload.Length - CommandWriter.TrailerBytes(level);
 
         // The size limit is meant for callers. A small limit must not keep leases from expiring.
         if (bytes > Options.MaxRequestBytes && command is not LeaseExpireCommand)
