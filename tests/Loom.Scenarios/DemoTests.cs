@@ -12,18 +12,10 @@ internal sealed class DemoTests
 {
     [Test]
     [Category(Tier.Slow)]
-    public async Task The_demo_loses_no_write_and_finishes_the_jobs_of_its_dead_datacenter()
+    public async Task The_demo_loses_no_write_and_finishes_the_jobs_of_its_dead_datacenter([Values] bool hasWan)
     {
-        string[] command = NodeProgram.Command(
-            NodeProgram.Today,
-            "demo",
-            "--for",
-            "20s",
-            "--wan",
-            "2ms,4ms,8ms",
-            "-o",
-            "json"
-        );
+        string[] flags = hasWan ? ["--for", "20s", "--wan", "2ms,4ms,8ms"] : [];
+        string[] command = NodeProgram.Command(NodeProgram.Today, ["demo", .. flags, "-o", "json"]);
         using Process demo = Process.Start(
             new ProcessStartInfo(command[0], command[1..])
             {
@@ -46,7 +38,7 @@ internal sealed class DemoTests
         Assert.That((Count("stale_reads"), Count("linearizable_reads") > 0), Is.EqualTo((0L, true)), await story);
         Assert.That(
             summary.RootElement.GetProperty("read_ms").EnumerateObject().Select(time => time.Name),
-            Is.EqualTo(["east", "west", "south"])
+            hasWan ? Is.EqualTo(["east", "west", "south"]) : Is.Empty
         );
         Assert.That(Count("jobs_taken_over"), Is.Positive, await story);
 

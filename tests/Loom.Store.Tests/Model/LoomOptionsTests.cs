@@ -98,4 +98,25 @@ internal sealed class LoomOptionsTests
 
         return text.ToString();
     }
+
+    [Test]
+    public void An_observer_refuses_each_option_for_lasting_files_until_it_is_removed()
+    {
+        string[] seeds = ["http://127.0.0.1:2380"];
+        LoomOptions options = new()
+        {
+            Seeds = [.. seeds],
+            AuditRetentionBytes = 1 << 20,
+            BackupDirectory = "backups",
+            BackupKeyFile = "key",
+            BackupKeepDays = 30,
+        };
+
+        foreach (string name in (string[])["AuditRetentionBytes", "BackupDirectory", "BackupKeyFile", "BackupKeepDays"])
+        {
+            Assert.That(options.Errors(), Has.One.EndsWith($"set {name} on members only."));
+        }
+
+        Assert.That(new LoomOptions { Seeds = [.. seeds] }.Errors(), Is.Empty);
+    }
 }
