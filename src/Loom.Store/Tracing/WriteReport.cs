@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Loom.Administration;
 
 /// <summary>
@@ -60,10 +58,6 @@ internal sealed record WriteReport
     /// <see cref="Index"/> is 0.
     /// </summary>
     public IReadOnlyList<MemberWrite> Members { get; init; } = [];
-
-    /// <summary>For each datacenter, the member that had the write on its disk first.</summary>
-    [JsonIgnore]
-    public IReadOnlyList<MemberWrite> FirstPerDatacenter => [.. Members.DistinctBy(member => member.Datacenter)];
 
     /// <summary>What took the most time.</summary>
     public WriteCause Cause { get; init; }

@@ -39,7 +39,7 @@ internal sealed class WriteFaultTests
             );
             Assert.That(stages.Forward == TimeSpan.Zero, Is.EqualTo(report.Member == report.Leader));
             Assert.That(
-                report.FirstPerDatacenter.Select(first => first.Datacenter),
+                report.Members.Select(member => member.Datacenter).Distinct(),
                 Is.EquivalentTo((string[])["east", "west", "south"])
             );
             Assert.That(report.Members.Select(member => member.IsDurable), Is.All.True);

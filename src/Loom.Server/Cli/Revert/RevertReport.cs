@@ -120,7 +120,7 @@ internal sealed class RevertReport(CommandSession session, RevertPlan plan, bool
         }
     }
 
-    /// <remarks>An earlier revert's own raise looks like a reservation, so a plan with nothing to write is not judged.</remarks>
+    /// <remarks>An earlier revert's own raise looks like a reservation, so a plan with nothing to write is not checked.</remarks>
     private bool WasReused(TouchedKey key) => plan.Writes > 0 && plan.Mistake.Counters.GetValueOrDefault(key).WasReused;
 
     private void WriteKeys(RevertAction action)
