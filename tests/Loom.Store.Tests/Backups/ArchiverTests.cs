@@ -27,6 +27,16 @@ internal sealed class ArchiverTests : BackupFolderTest
         await BackedUpAsync(other);
 
         Assert.That((await LoomBackup.TestRestoreAsync(Folder)).KeyCount, Is.EqualTo(2));
+
+        // The member that only follows the writer must not call a write archived too early either.
+        for (int i = 0; i < 60; i++)
+        {
+            LoomStore member = cluster[(writers[0] + 1 + (i % 2)) % 3];
+            Revision written = await member.PutAsync("b", i);
+            await BackedUpAsync(member);
+            Assert.That((await LoomBackup.TestRestoreAsync(Folder)).Revision, Is.EqualTo(written));
+        }
+
         Assert.That(Archived().Max(file => file.Generation), Is.EqualTo(generation));
     }
 

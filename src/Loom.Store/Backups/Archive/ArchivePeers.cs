@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Raft;
@@ -29,12 +30,12 @@ internal sealed class ArchivePeers(ArchiveContext context, Func<ArchiveStatus> o
     /// <summary>Returns the status of another member that writes here and keeps up, or null if there is none.</summary>
     /// <param name="isWriter">True if this member writes too. Of two writers, the one with the higher id gives way.</param>
     /// <param name="token">Stops the waiting.</param>
-    public async Task<ArchiveStatus?> FindWriterAsync(bool isWriter, CancellationToken token)
+    public async Task<OtherWriter?> FindWriterAsync(bool isWriter, CancellationToken token)
     {
         MemberId failed = default;
         if (verified is var (id, place))
         {
-            if (await AskAsync(id, token).ConfigureAwait(false) is { } same && same.Place == place)
+            if (await AskAsync(id, token).ConfigureAwait(false) is { } same && same.Status.Place == place)
             {
                 return same;
             }
@@ -50,20 +51,21 @@ internal sealed class ArchivePeers(ArchiveContext context, Func<ArchiveStatus> o
                 .Node.Configuration.Members.Select(member => member.Id)
                 .Where(other => other != self && other != failed && (!isWriter || other.Value < self.Value)),
         ];
-        ArchiveStatus?[] responses = await Task.WhenAll(others.Select(other => AskAsync(other, token)))
+        OtherWriter?[] responses = await Task.WhenAll(others.Select(other => AskAsync(other, token)))
             .ConfigureAwait(false);
-        foreach ((MemberId other, ArchiveStatus? status) in others.Zip(responses))
+        foreach ((MemberId other, OtherWriter? writer) in others.Zip(responses))
         {
+            ArchiveStatus? status = writer?.Status;
             if (status is { LastPiece: null } && status.Place == context.Storage.Location)
             {
                 // That member is about to write its first piece, which the next round can look for.
-                return status;
+                return writer;
             }
 
             if (status?.LastPiece is { } piece && await context.Storage.ExistsAsync(piece, token).ConfigureAwait(false))
             {
                 verified = (other, status.Place);
-                return status;
+                return writer;
             }
         }
 
@@ -72,16 +74,27 @@ internal sealed class ArchivePeers(ArchiveContext context, Func<ArchiveStatus> o
 
     public void Dispose() => handler.Dispose();
 
-    private async Task<ArchiveStatus?> AskAsync(MemberId member, CancellationToken token)
+    private async Task<OtherWriter?> AskAsync(MemberId member, CancellationToken token)
     {
+        long asked = Stopwatch.GetTimestamp();
         MemberResponse response = await context
             .Node.Rpc.CallAsync(member, Topic, default, Timeout, token)
             .ConfigureAwait(false);
         ArchiveStatus? status = response.Problem is null
             ? ReportJson.Read(response.Bytes.Span, ArchiveJson.Default.ArchiveStatus)
             : null;
-        return status is { IsWriting: true } ? status : null;
+        return status is { IsWriting: true } ? new OtherWriter(status, asked) : null;
     }
+}
+
+/// <summary>The status of another member that writes the archive, and the timestamp at which it was requested.</summary>
+internal sealed record OtherWriter(ArchiveStatus Status, long AskedAt)
+{
+    /// <summary>
+    /// The timestamp up to which all writes can be restored. The writer's lag counts from our request. Counted from its
+    /// response, it would cover the writes that were made while that response was on its way.
+    /// </summary>
+    public long SafeAt => AskedAt - (long)(Status.UnarchivedSeconds * Stopwatch.Frequency);
 }
 
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

@@ -34,7 +34,7 @@ internal sealed class Archiver : IAsyncDisposable
     private readonly Task running;
 
     private Task<Confirmation?>? confirming;
-    private Task<ArchiveStatus?>? rival;
+    private Task<OtherWriter?>? rival;
     private volatile ArchiveWriter? writer;
     private volatile ArchiveStatus? followed;
     private volatile string? failure;
@@ -215,7 +215,7 @@ internal sealed class Archiver : IAsyncDisposable
         && context.Replica.Machine.Current is { Import: null } state
         && (state.Revision > MachineState.Initial.Revision || state.Auth.State.Users.Count > 0);
 
-    private async Task<ArchiveStatus?> FindOtherWriterAsync(CancellationToken token)
+    private async Task<OtherWriter?> FindOtherWriterAsync(CancellationToken token)
     {
         if (isCandidate)
         {
@@ -226,7 +226,7 @@ internal sealed class Archiver : IAsyncDisposable
                 return null;
             }
 
-            ArchiveStatus? found = await rival.ConfigureAwait(false);
+            OtherWriter? found = await rival.ConfigureAwait(false);
             rival = null;
             return found;
         }
@@ -246,28 +246,25 @@ internal sealed class Archiver : IAsyncDisposable
             : null;
     }
 
-    private async Task<ArchiveStatus?> FindRivalAsync(CancellationToken token)
+    private async Task<OtherWriter?> FindRivalAsync(CancellationToken token)
     {
         await Task.Delay(2 * context.Pace.Round, token).ConfigureAwait(false);
-        ArchiveStatus? other = await peers.FindWriterAsync(isWriter: true, token).ConfigureAwait(false);
-        return other?.LastPiece is null ? null : other;
+        OtherWriter? other = await peers.FindWriterAsync(isWriter: true, token).ConfigureAwait(false);
+        return other?.Status.LastPiece is null ? null : other;
     }
 
-    private void Follow(ArchiveStatus other)
+    private void Follow(OtherWriter other)
     {
         isCandidate = false;
         writer = null;
         failure = null;
         confirming = null;
-        followed = other;
+        followed = other.Status;
         schedule.Reset();
-        if (other.LastPiece is { } name && ArchiveFile.Parse(name) is { } piece)
+        if (other.Status.LastPiece is { } name && ArchiveFile.Parse(name) is { } piece)
         {
             context.Entries.KeepAfter(piece.Last);
-            Volatile.Write(
-                ref safeAt,
-                Stopwatch.GetTimestamp() - (long)(other.UnarchivedSeconds * Stopwatch.Frequency)
-            );
+            Volatile.Write(ref safeAt, other.SafeAt);
         }
     }
 
