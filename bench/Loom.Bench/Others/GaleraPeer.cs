@@ -1,7 +1,7 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Loom.Bench.Cluster;
+using Loom.Bench.Wire;
+using MySqlConnector;
 
 namespace Loom.Bench.Others;
 
@@ -11,7 +11,6 @@ namespace Loom.Bench.Others;
 /// </summary>
 internal sealed class GaleraPeer(string root) : OtherServers(root, portsPerNode: 4), IPeer
 {
-    private const int ReceiveTimeoutMilliseconds = 20_000;
     private const string Server = "/usr/sbin/mariadbd";
     private const string Installer = "/usr/bin/mariadb-install-db";
     private const string Provider = "/usr/lib/galera/libgalera_smm.so";
@@ -26,7 +25,7 @@ internal sealed class GaleraPeer(string root) : OtherServers(root, portsPerNode:
     /// <summary>It refuses to run as root.</summary>
     private static readonly string[] AsUser = Environment.IsPrivilegedProcess ? ["--user=mysql"] : [];
 
-    private readonly List<Socket> sockets = [];
+    private readonly List<MySqlCommand> upserts = [];
 
     public override string Name => $"MariaDB {PeerVersion.Of(Server, "--version")} with Galera";
 
@@ -49,72 +48,50 @@ internal sealed class GaleraPeer(string root) : OtherServers(root, portsPerNode:
         }
 
         await UntilAsync(() => HasStatus(0, "wsrep_cluster_size", $"{Ports.Length}"), cancellationToken);
-        using Socket socket = Dial(0, MySqlWire.LogIn);
-        MySqlWire.Query(socket, "create database bench");
-        MySqlWire.Query(socket, "create table bench.kv (k varbinary(64) primary key, v mediumblob, version bigint)");
+        Query(0, "create database bench");
+        Query(0, "create table bench.kv (k varbinary(64) primary key, v mediumblob, version bigint)");
     }
 
     /// <summary>So that the load overwrites rows from its first second, as it does with Loom and etcd.</summary>
     public void LoadKeys(int keys, int valueSize)
     {
-        using Socket socket = Dial(0, MySqlWire.LogIn);
         foreach (int[] batch in Enumerable.Range(0, keys).Chunk(100))
         {
             IEnumerable<string> rows = batch.Select(key => $"('{Key(key)}', repeat(x'00', {valueSize}), 0)");
-            MySqlWire.Query(socket, $"insert into bench.kv values {string.Join(", ", rows)}");
+            Query(0, $"insert into bench.kv values {string.Join(", ", rows)}");
         }
     }
 
     public async Task<LoadResult> RunAsync(LoadSpec spec, CancellationToken cancellationToken)
     {
-        while (sockets.Count < spec.Clients)
+        while (upserts.Count < spec.Clients)
         {
-            sockets.Add(Connect());
+            upserts.Add(
+                new MySqlCommand(Upsert, Connect(0)) { Parameters = { new MySqlParameter(), new MySqlParameter() } }
+            );
+            await upserts[^1].PrepareAsync(cancellationToken);
         }
 
-        Socket[] used = [.. sockets.Take(spec.Clients)];
-        byte[] request = MySqlWire.Execute(EtcdApiPeer.Key(0).ToByteArray(), new byte[spec.ValueSize]);
-        LoadTotals totals = await Task.Factory.StartNew(
-            () => SocketClients.Run(used, spec, request, MySqlWire.IsWhole, MySqlWire.ErrorOf),
-            TaskCreationOptions.LongRunning
-        );
+        byte[] value = new byte[spec.ValueSize];
+        LoadTotals totals = await ClosedLoop.RunAsync(spec, PutAsync, cancellationToken);
         return totals.ToResult(Name, spec);
+
+        async ValueTask<bool> PutAsync(int client, long sequence)
+        {
+            MySqlCommand upsert = upserts[client];
+            upsert.Parameters[0].Value = Key(Requests.KeyOf(client, sequence, spec.Keys));
+            upsert.Parameters[1].Value = value;
+            return await upsert.ExecuteNonQueryAsync(CancellationToken.None) > 0;
+        }
     }
 
     public override ValueTask DisposeAsync()
     {
-        sockets.ForEach(socket => socket.Dispose());
+        upserts.ForEach(upsert => upsert.Connection!.Dispose());
         return base.DisposeAsync();
     }
 
     private static string Key(int number) => Encoding.ASCII.GetString(EtcdApiPeer.Key(number).Span);
-
-    private Socket Connect() => Dial(0, socket =>
-        {
-            MySqlWire.LogIn(socket);
-            MySqlWire.Prepare(socket, Upsert);
-        });
-
-    /// <summary>A connection to a node, after the greeting that its protocol asks for.</summary>
-    private Socket Dial(int index, Action<Socket> greet)
-    {
-        Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
-        {
-            NoDelay = true,
-            ReceiveTimeout = ReceiveTimeoutMilliseconds,
-        };
-        try
-        {
-            socket.Connect(IPAddress.Loopback, Ports[index]);
-            greet(socket);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
 
     private string[] ServerSettings(int index) =>
         [
@@ -148,9 +125,20 @@ internal sealed class GaleraPeer(string root) : OtherServers(root, portsPerNode:
                 + "gcs.fc_limit=256",
         ];
 
-    private bool HasStatus(int index, string name, string value)
+    private bool HasStatus(int index, string name, string value) =>
+        Query(index, $"show global status where variable_name = '{name}' and value = '{value}'") is not null;
+
+    private object? Query(int index, string statement)
     {
-        using Socket socket = Dial(index, MySqlWire.LogIn);
-        return MySqlWire.Query(socket, $"show global status where variable_name = '{name}' and value = '{value}'");
+        using MySqlConnection connection = Connect(index);
+        using MySqlCommand command = new(statement, connection);
+        return command.ExecuteScalar();
+    }
+
+    private MySqlConnection Connect(int index)
+    {
+        MySqlConnection connection = new($"Server=127.0.0.1;Port={Ports[index]};User=root;SslMode=None;Pooling=false");
+        connection.Open();
+        return connection;
     }
 }
