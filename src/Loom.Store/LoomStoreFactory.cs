@@ -362,7 +362,7 @@ internal static class LoomStoreFactory
             Path.Combine(options.DataDirectory, "records"),
             new RecordStoreOptions
             {
-                MemoryBytes = PowerOfTwo(options.RecordMemoryBytes),
+                MemoryBytes = PowerOfTwo(options.EffectiveRecordMemoryBytes),
                 BeforeAllocate = options.BeforeAllocateRecords,
                 Sources = sources,
                 Log = log,

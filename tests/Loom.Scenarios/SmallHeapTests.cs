@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Http.Json;
 using System.Text;
 using Loom.Core.Model;
 using Loom.Scenarios.Processes;
@@ -233,6 +234,43 @@ internal sealed class SmallHeapTests
             catch (LoomException)
             {
                 // It is refused for its cost, or has waited too long behind the others.
+            }
+        }
+    }
+
+    /// <summary>Keys, the cache of records and the open calls all reach their limits at the same time.</summary>
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task Many_connections_fill_a_heap_of_256_MiB_and_are_refused()
+    {
+        using ProcessCluster cluster = new(["east"]);
+        cluster.Members[0].Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "10000000" };
+        await cluster.ServeAsync();
+        using HttpClient http = new() { BaseAddress = new Uri(cluster.Members[0].ClientUrl) };
+
+        await Task.WhenAll(Enumerable.Range(0, 512).Select(FillAsync));
+
+        Assert.That((await cluster.StatusAsync(cluster.Members[0]))?.LacksMemory, Is.True, cluster.Outputs);
+
+        async Task FillAsync(int caller)
+        {
+            for (int call = 0; call < 1000; call++)
+            {
+                IEnumerable<object> puts = Enumerable
+                    .Range(0, 50)
+                    .Select(i => new
+                    {
+                        request_put = new
+                        {
+                            key = Encoding.UTF8.GetBytes($"{caller}/{call}/{i}".PadRight(30)),
+                            value = new byte[100],
+                        },
+                    });
+                using HttpResponseMessage response = await http.PostAsJsonAsync("/v3/kv/txn", new { success = puts });
+                if ((await response.Content.ReadAsStringAsync()).Contains("space exceeded", StringComparison.Ordinal))
+                {
+                    return;
+                }
             }
         }
     }

@@ -41,7 +41,7 @@ internal sealed class OwnMachine(LoomOptions options)
             Processors = Environment.ProcessorCount,
             ResidentBytes = Environment.WorkingSet,
             MemoryLimitBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
-            RecordMemoryBytes = options.RecordMemoryBytes,
+            RecordMemoryBytes = options.EffectiveRecordMemoryBytes,
             OpenFiles = NativeCalls.IsLinux ? FileDescriptors.CountOpen() : null,
             FileLimit = FileDescriptors.Limit,
         };

@@ -217,9 +217,14 @@ public sealed class LoomOptions
 
     /// <summary>
     /// The memory, in bytes, in which the most recently written values are kept. Older values are read from disk. The
-    /// number is rounded down to a power of two. Default 64 MiB (67108864); at least 16 MiB (16777216).
+    /// number is limited to a tenth of the memory of the process, and rounded down to a power of two.
+    /// Default 64 MiB (67108864); at least 16 MiB (16777216).
     /// </summary>
     public long RecordMemoryBytes { get; set; }
+
+    /// <summary>The keys and the open calls may take two thirds of the heap, so in a small one this cache must give way.</summary>
+    internal long EffectiveRecordMemoryBytes =>
+        Math.Min(RecordMemoryBytes, Math.Max(16 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 10));
 
     /// <summary>
     /// The maximum number of writes between two checkpoints of the data (etcd's <c>--snapshot-count</c>). A restart
