@@ -60,15 +60,6 @@ internal static class Authorization
         user.IsRoot || IsPermitted(transaction, new Grants(user, auth, leases)) ? 0 : LoomErrorCode.PermissionDenied;
 
     /// <summary>
-    /// Returns whether the caller of a command may renew a lease. Renewals no longer name a caller (decision 0016).
-    /// Older entries that do are still checked as they were then, lease by lease.
-    /// </summary>
-    public static bool MayRenew(Command command, long lease, AuthState auth, ILeaseKeys leases) =>
-        command.Caller is not { } caller
-        || !auth.IsEnabled
-        || (auth.FindUser(caller.User) is { } user && (user.IsRoot || MayUse(lease, user, auth, leases)));
-
-    /// <summary>
     /// Returns the first thing in a command that a user may not do, for the message of the refusal. Returns null if the
     /// command as a whole is only for root.
     /// </summary>
@@ -107,11 +98,9 @@ internal static class Authorization
             LeaseGrantCommand => true,
             LeaseRevokeCommand revoke => grants.MayUse(revoke.Id),
 
-            // MayRenew checks each of its leases separately.
-            LeaseRenewCommand => true,
-
             // Only root or the cluster itself may send these.
             CompactCommand
+            or LeaseRenewCommand
             or LeaseExpireCommand
             or AlarmCommand
             or AuthCommand

@@ -63,11 +63,7 @@ internal static class LeaseRule
         long[]? seconds = wantsResult ? new long[ids.Count] : null;
         for (int i = 0; i < ids.Count; i++)
         {
-            if (!Authorization.MayRenew(command, ids[i], state.Auth, state.Leases))
-            {
-                seconds?[i] = RenewResult.Denied;
-            }
-            else if (state.Leases.TryFindUsable(ids[i], out Lease lease))
+            if (state.Leases.TryFindUsable(ids[i], out Lease lease))
             {
                 renewed++;
                 state.Batch.SetLease(lease.Renewed(state.ClusterTime));
@@ -117,9 +113,5 @@ internal static class LeaseRule
 
 /// <summary>The result of a command that renews leases.</summary>
 /// <param name="Revision">The current revision. Renewals add none.</param>
-/// <param name="Seconds">The new TTL of each named lease, in seconds. It is 0 if the lease does not exist, and
-/// <see cref="Denied"/> if the caller may not renew it.</param>
-internal sealed record RenewResult(Revision Revision, long[] Seconds)
-{
-    public const long Denied = -1;
-}
+/// <param name="Seconds">The new TTL of each named lease, in seconds. It is 0 if the lease does not exist.</param>
+internal sealed record RenewResult(Revision Revision, long[] Seconds);

@@ -92,9 +92,6 @@ internal sealed class AuthModel : IDisposable
             )
         );
         LoomErrorCode expected = Expected(command);
-        long[]? renewals = command is LeaseRenewCommand renew
-            ? [.. renew.Ids.Where(id => expected == 0 && !MayRenew(command.Caller, id))]
-            : null;
         ApplyResult[] results = new ApplyResult[1];
         byte[] payload = CommandWriter.Encode(command);
         machine.ApplyBatch([new CommittedEntry(++index, 1, index, EntryKind.Command, payload, true)], results);
@@ -105,18 +102,6 @@ internal sealed class AuthModel : IDisposable
             expected != 0
                 ? (Seen.Denied + 1, Seen.Permitted)
                 : (Seen.Denied, Seen.Permitted + (command.Caller is null ? 0 : 1));
-        if (renewals is not null && results[0].Result is RenewResult response)
-        {
-            long[] denied =
-            [
-                .. ((LeaseRenewCommand)command).Ids.Where((_, i) => response.Seconds[i] == RenewResult.Denied),
-            ];
-            Require(
-                denied.SequenceEqual(renewals),
-                $"of the leases {string.Join(' ', denied)} were denied, and the rules say {string.Join(' ', renewals)}"
-            );
-        }
-
         if (code == 0)
         {
             Follow(command);
@@ -232,9 +217,6 @@ internal sealed class AuthModel : IDisposable
             : LoomErrorCode.PermissionDenied;
     }
 
-    private bool MayRenew(Caller? caller, long lease) =>
-        caller is null || !enabled || users[caller.User].Contains("root") || MayUse(caller.User, lease);
-
     private bool MayUse(string user, long lease) =>
         KeysOf(lease) is { Count: > 0 } keys
             ? keys.TrueForAll(key => May(user, KeyRange.Single(key), writes: true))
@@ -246,7 +228,7 @@ internal sealed class AuthModel : IDisposable
             PutCommand put => Permits(put.Put, user),
             DeleteCommand delete => Permits(delete.Delete, user),
             TransactionCommand transaction => Permits(new NestedOperation(transaction.Transaction), user),
-            LeaseGrantCommand or LeaseRenewCommand => true,
+            LeaseGrantCommand => true,
             LeaseRevokeCommand revoke => MayUse(user, revoke.Id),
             _ => false,
         };
