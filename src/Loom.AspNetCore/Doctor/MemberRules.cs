@@ -183,7 +183,7 @@ internal static class MemberRules
         if (one.Facts.DiffersAt > 0)
         {
             yield return Checks.DataDiffers.Critical(
-                $"{one.Name} found at entry {one.Facts.DiffersAt} that its data differs from that of others.",
+                $"{one.Name} found at entry {one.Facts.DiffersAt} that its data differs from that of others. {one.Facts.VersionConflict}".TrimEnd(),
                 one.Name
             );
         }

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Etcd;
-using Loom.Store.Inspection;
+using Loom.Platform;
 
 namespace Loom.AspNetCore.Health;
 

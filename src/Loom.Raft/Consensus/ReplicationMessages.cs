@@ -173,4 +173,7 @@ internal sealed record StateReport(MemberId From, MemberId To, long Term) : Mess
     public long Index { get; init; }
 
     public UInt128 Hash { get; init; }
+
+    /// <summary>The version of Loom that the sender runs. It only serves to explain a difference.</summary>
+    public string Version { get; init; } = "";
 }

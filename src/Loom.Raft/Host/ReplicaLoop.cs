@@ -267,8 +267,9 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         condemned = true;
         log.LogCritical(
             RaftEvents.DataDiffers,
-            "The data of this member differs from that of the majority at entry {Index}. It serves no reads and takes no writes until it has copied the data of another member. If the members run different versions of Loom, stop the upgrade: the others may have refused writes that this member has acknowledged. Copy its data directory now if you want to find the cause",
-            index
+            "The data of this member differs from that of the majority at entry {Index}. It serves no reads and takes no writes until it has copied the data of another member. Copy its data directory now if you want to find the cause. {Versions}",
+            index,
+            replica.VersionConflict ?? ""
         );
         running.Machine.Condemn();
     }

@@ -32,7 +32,7 @@ internal sealed class ReplicaOpening(
         bool isOpen = false;
         try
         {
-            Applier apply = new(machine, context.Sessions);
+            Applier apply = new(machine, context.Sessions) { MarkPeriod = StateExchange.Interval };
             OpenedState opened = OpenState(apply, from.Log);
             isOpen = true;
             CheckState(opened, from.Log);
@@ -154,6 +154,7 @@ internal sealed class ReplicaOpening(
                 ClusterId = identity.ClusterId,
                 HeartbeatInterval = context.Options.HeartbeatInterval.Ticks * 100,
                 LevelOf = peers.Formation.LevelOf,
+                IdleReportInterval = StateExchange.Interval,
                 ElectionTimeout = context.Options.ElectionTimeout.Ticks * 100,
                 MaxProposalBytes = context.Options.MaxProposalBytes,
                 SnapshotCatchUpEntries = context.Options.SnapshotCatchUpEntries,

@@ -100,6 +100,9 @@ public sealed record RaftNodeStatus
     /// </summary>
     public long StatesDifferAt { get; init; }
 
+    /// <summary>A sentence that names the versions of Loom whose states differ, or null if versions do not explain a difference.</summary>
+    internal string? VersionConflict { get; init; }
+
     /// <summary>The cluster time of the last applied entry, in nanoseconds.</summary>
     public long ClusterTime { get; init; }
 

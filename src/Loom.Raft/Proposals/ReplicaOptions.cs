@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft.Options;
 using Loom.Raft.Replica;
 
@@ -73,6 +74,15 @@ internal sealed record ReplicaOptions
     /// never happens.
     /// </summary>
     public long DeadAfter { get; init; } = long.MaxValue;
+
+    /// <summary>
+    /// How often a replica that applies nothing sends its hash to the others (rule S5). With the default of 0 it never
+    /// does, which suits a test whose clock jumps by days.
+    /// </summary>
+    public long IdleReportInterval { get; init; }
+
+    /// <summary>The version of Loom that this replica names beside its hashes.</summary>
+    public string Version { get; init; } = NodeVersion.Text;
 
     /// <summary>The max number of entries in one <see cref="ApplyWork"/>.</summary>
     public int MaxApplyEntries { get; init; } = 1024;

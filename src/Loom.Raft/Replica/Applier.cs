@@ -94,6 +94,12 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     public long MarkInterval { get; init; } = 4096;
 
     /// <summary>
+    /// The hash is also reported after the first entry in each period of this much cluster time, in ns, or never if it
+    /// is 0. That time is part of an entry, so all members choose the same ones.
+    /// </summary>
+    public long MarkPeriod { get; init; }
+
+    /// <summary>
     /// A callback that gets the index and the hash of every applied entry, in order, so that a test can compare
     /// replicas. It is null in production.
     /// </summary>
@@ -211,7 +217,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         ApplyGathered();
         for (int i = 0; i < entries.Count; i++)
         {
-            AddToHash(entries[i].Index, DecisionsOf(i));
+            AddToHash(entries[i], DecisionsOf(i));
         }
 
         return Report(work);
@@ -416,8 +422,9 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     /// Adds an entry to the rolling hash, and makes it the last applied one. The hash covers every index, also that of
     /// an entry which the state machine never saw (rule S5). A shared entry is added once for each write.
     /// </summary>
-    private void AddToHash(long index, ReadOnlySpan<Decided> decisions)
+    private void AddToHash(in Entry entry, ReadOnlySpan<Decided> decisions)
     {
+        long index = entry.Index;
         foreach (ref readonly Decided decision in decisions)
         {
             ApplyHash = NextHash(index, decision);
@@ -425,7 +432,9 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
 
         AppliedIndex = index;
         Observer?.Invoke(index, ApplyHash);
-        if (index % MarkInterval == 0)
+        bool beginsPeriod = MarkPeriod > 0 && entry.ClusterTime / MarkPeriod != ClusterTime / MarkPeriod;
+        ClusterTime = entry.ClusterTime;
+        if (beginsPeriod || index % MarkInterval == 0)
         {
             marks.Add(new StateMark(index, ApplyHash));
         }
@@ -471,7 +480,6 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     {
         Entry last = work.Entries[^1];
         AppliedTerm = last.Term;
-        ClusterTime = last.ClusterTime;
         LocalOutcome[] mine = work.Local.Count == 0 ? [] : new LocalOutcome[work.Local.Count];
         for (int i = 0; i < mine.Length; i++)
         {

@@ -134,6 +134,7 @@ internal sealed class ApplierDriver(
             return;
         }
 
+        exchange.ReportIfIdle(now, core.Term, core.Configuration, new(applyQueue.Applied, applyQueue.ApplyHash));
         bool wasWrong = exchange.IsQuarantined;
         effects.StatusChanged |= exchange.Compare(now, core.Configuration);
         if (exchange.IsQuarantined && !wasWrong)

@@ -18,7 +18,7 @@ internal enum DivergenceVerdict : byte
 /// </summary>
 /// <remarks>
 /// <para>Apply depends only on the log, so replicas must have the same rolling hash at the same index. Each member
-/// sends its hash to all others at fixed indexes. The reports for one index are called a round here.</para>
+/// sends its hash to all others at the same indexes. The reports for one index are called a round here.</para>
 /// <para>A replica counts as wrong only against a strict majority of <i>all</i> members. A majority of those that have
 /// reported would let two wrong replicas condemn a right one, while the other right ones are slow. The class reads no
 /// clock, and gets the time as an argument.</para>
@@ -48,6 +48,12 @@ internal sealed class Divergence(MemberId self)
     public long FoundAt { get; private set; }
 
     /// <summary>
+    /// The version of Loom of the members that disagree with this one at <see cref="FoundAt"/>. It is null if one of them
+    /// runs this member's version, because the difference then has another cause.
+    /// </summary>
+    public string? OtherVersion { get; private set; }
+
+    /// <summary>
     /// The highest index at which this replica had the same hash as a strict majority, or 0 if there is none yet.
     /// </summary>
     public long AgreedAt { get; private set; }
@@ -62,7 +68,7 @@ internal sealed class Divergence(MemberId self)
     /// Adds the hash that a member had at an index. This replica's own hashes come here too. A report that is older
     /// than all kept indexes is dropped if there is no room for it.
     /// </summary>
-    public void Add(long now, MemberId member, long index, UInt128 hash)
+    public void Add(long now, MemberId member, long index, UInt128 hash, string version = "")
     {
         int at = rounds.FindIndex(r => r.Index >= index);
         if (at < 0)
@@ -75,7 +81,7 @@ internal sealed class Divergence(MemberId self)
             rounds.Insert(at, new Round(index));
         }
 
-        rounds[at].Add(now, member, hash);
+        rounds[at].Add(now, member, hash, version);
         if (rounds.Count > MaxIndexes)
         {
             rounds.RemoveAt(0);
@@ -106,6 +112,7 @@ internal sealed class Divergence(MemberId self)
             {
                 verdict = found;
                 FoundAt = rounds[i].Index;
+                OtherVersion = rounds[i].VersionOfOpponents(self) ?? OtherVersion;
             }
 
             if (settled)
@@ -124,21 +131,22 @@ internal sealed class Divergence(MemberId self)
     {
         rounds.Clear();
         FoundAt = 0;
+        OtherVersion = null;
         AgreedAt = 0;
     }
 
     private sealed class Round(long index)
     {
-        private readonly List<(MemberId Member, UInt128 Hash)> reports = [];
+        private readonly List<(MemberId Member, UInt128 Hash, string Version)> reports = [];
 
         public long Index => index;
 
         public long Deadline { get; private set; } = long.MaxValue;
 
-        public void Add(long now, MemberId member, UInt128 hash)
+        public void Add(long now, MemberId member, UInt128 hash, string version)
         {
             reports.RemoveAll(r => r.Member == member);
-            reports.Add((member, hash));
+            reports.Add((member, hash, version));
             if (Deadline == long.MaxValue && reports.Any(r => r.Hash != hash))
             {
                 Deadline = now + Timeout;
@@ -174,6 +182,9 @@ internal sealed class Divergence(MemberId self)
             {
                 bool here = reports.Exists(r => r.Member == self && r.Hash != common);
                 settled |= here;
+
+                // The majority has decided. A deadline that stayed in the past would keep the loop spinning.
+                Deadline = long.MaxValue;
                 return here ? DivergenceVerdict.Here : DivergenceVerdict.None;
             }
 
@@ -187,10 +198,17 @@ internal sealed class Divergence(MemberId self)
             return DivergenceVerdict.None;
         }
 
+        public string? VersionOfOpponents(MemberId self)
+        {
+            (MemberId member, UInt128 hash, string version) = reports.Find(r => r.Member == self);
+            string[] others = [.. reports.Where(r => r.Hash != hash).Select(r => r.Version).Distinct()];
+            return member != self || others.Contains(version) ? null : string.Join(" and ", others);
+        }
+
         private (UInt128 Hash, int Count) MostCommon()
         {
             (UInt128 Hash, int Count) best = default;
-            foreach ((_, UInt128 hash) in reports)
+            foreach ((_, UInt128 hash, _) in reports)
             {
                 int count = reports.Count(r => r.Hash == hash);
                 if (count > best.Count)

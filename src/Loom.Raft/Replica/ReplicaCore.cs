@@ -78,7 +78,7 @@ internal sealed class ReplicaCore
         consensus = new ConsensusDriver(core, log, reads, applyQueue, effects);
         detector = new FailureDetector(options, core, consensus);
 
-        exchange = new StateExchange(options.Id, effects.Control);
+        exchange = new StateExchange(options, effects.Control);
         gate = new CallAdmission(options, core, applyQueue, exchange, effects);
         stateSwitch = new StateSwitch(options, consensus, gate, log, applyQueue, effects);
         checkpoints = new Checkpoints(options, core, consensus, log, opened);
@@ -145,6 +145,9 @@ internal sealed class ReplicaCore
 
     /// <inheritdoc cref="StateExchange.StatesDifferAt"/>
     public long StatesDifferAt => exchange.StatesDifferAt;
+
+    /// <inheritdoc cref="StateExchange.VersionConflict"/>
+    public string? VersionConflict => exchange.VersionConflict;
 
     /// <summary>The index of the newest durable checkpoint of the state, or 0 if there is none.</summary>
     public long CheckpointIndex => checkpoints.Index;

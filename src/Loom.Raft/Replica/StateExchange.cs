@@ -1,20 +1,28 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Model;
+using Loom.Raft.Proposals;
 
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Sends this replica's rolling hash to the other members at fixed indexes, and compares theirs with it, to find a
+/// Sends this replica's rolling hash to the other members every few seconds, and compares theirs with it, to find a
 /// replica whose state is wrong (rule S5).
 /// </summary>
 /// <remarks>
 /// A lost report is not sent again. The hash covers all earlier entries, so the next report shows the same difference.
 /// </remarks>
-/// <param name="self">This member's id.</param>
+/// <param name="options">Has this member's id and version, and how often it reports while it is idle.</param>
 /// <param name="control">The list to which messages for other members are added.</param>
-internal sealed class StateExchange(MemberId self, List<Message> control)
+internal sealed class StateExchange(ReplicaOptions options, List<Message> control)
 {
-    private readonly Divergence divergence = new(self);
+    /// <summary>The time between two reports in production, in ns.</summary>
+    public const long Interval = 2_000_000_000;
+
+    /// <summary>A member that replays a day of log would otherwise send a report for nearly each entry.</summary>
+    private const int MaxReportsOfBatch = 4;
+
+    private readonly Divergence divergence = new(options.Id);
+    private long? idleReportAt;
     private bool hasNewReports;
 
     /// <summary>
@@ -34,8 +42,16 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
     /// </summary>
     public long StatesDifferAt { get; private set; }
 
-    /// <summary>The time at which <see cref="Compare"/> must be called at the latest, in ns.</summary>
-    public long NextTick => divergence.Deadline;
+    /// <summary>
+    /// A sentence for the operator, if the states differ exactly between versions of Loom. Otherwise it is null.
+    /// </summary>
+    public string? VersionConflict =>
+        (IsQuarantined || StatesDifferAt > 0) && divergence.OtherVersion is { } other
+            ? $"This member runs Loom {options.Version}, and those that disagree run {other}. These versions probably apply an entry differently, so one may have acknowledged a write that the other has refused. Roll the upgraded members back first, and report the bug."
+            : null;
+
+    /// <summary>The time at which <see cref="Compare"/> and <see cref="ReportIfIdle"/> must be called at the latest, in ns.</summary>
+    public long NextTick => Math.Min(divergence.Deadline, idleReportAt ?? long.MaxValue);
 
     /// <summary>
     /// Records the rolling hashes that this replica's state had at some applied indexes, and sends them to all other
@@ -43,24 +59,36 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
     /// </summary>
     public void Applied(long now, long term, Configuration configuration, IReadOnlyList<StateMark> marks)
     {
-        foreach (StateMark mark in marks)
+        idleReportAt = null;
+        for (int i = Math.Max(0, marks.Count - MaxReportsOfBatch); i < marks.Count; i++)
         {
-            divergence.Add(now, self, mark.Index, mark.Hash);
-            hasNewReports = true;
-            foreach (Member member in configuration.Members)
-            {
-                if (member.Id != self)
-                {
-                    control.Add(Report(member.Id, term, mark));
-                }
-            }
+            Report(now, term, configuration, marks[i]);
         }
+    }
+
+    /// <summary>
+    /// Reports the current hash if nothing was applied for a while. Idle members stand at the same index, so this covers
+    /// the last entries. It repeats, because a member may restart and replay them with another version.
+    /// </summary>
+    public void ReportIfIdle(long now, long term, Configuration configuration, StateMark current)
+    {
+        if (options.IdleReportInterval == 0 || now < idleReportAt)
+        {
+            return;
+        }
+
+        if (idleReportAt is not null && current.Index > 0 && !IsQuarantined)
+        {
+            Report(now, term, configuration, current);
+        }
+
+        idleReportAt = now + options.IdleReportInterval;
     }
 
     /// <summary>Records the hash that another member has reported.</summary>
     public void Received(long now, StateReport report)
     {
-        divergence.Add(now, report.From, report.Index, report.Hash);
+        divergence.Add(now, report.From, report.Index, report.Hash, report.Version);
         hasNewReports = true;
     }
 
@@ -98,9 +126,9 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
                 break;
         }
 
-        if (divergence.AgreedAt > StatesDifferAt)
+        if (divergence.AgreedAt >= StatesDifferAt)
         {
-            // A majority agrees at a later index. So a member was only slow to report, or has been replaced since.
+            // A majority agrees after all. So a member was only slow to report, or has been replaced since.
             StatesDifferAt = 0;
         }
     }
@@ -114,8 +142,22 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
         QuarantinedAt = 0;
     }
 
-    private StateReport Report(MemberId to, long term, StateMark mark) =>
-        new(self, to, term) { Index = mark.Index, Hash = mark.Hash };
+    private void Report(long now, long term, Configuration configuration, StateMark mark)
+    {
+        divergence.Add(now, options.Id, mark.Index, mark.Hash, options.Version);
+        hasNewReports = true;
+        foreach (Member member in configuration.Members.Where(member => member.Id != options.Id))
+        {
+            control.Add(
+                new StateReport(options.Id, member.Id, term)
+                {
+                    Index = mark.Index,
+                    Hash = mark.Hash,
+                    Version = options.Version,
+                }
+            );
+        }
+    }
 }
 
 /// <summary>The rolling hash that a replica had after it applied the entry at an index (rule S5).</summary>

@@ -70,6 +70,7 @@ internal sealed class StatusBuilder(
             CheckpointIndex = checkpoints.Index,
             QuarantinedAt = exchange.QuarantinedAt,
             StatesDifferAt = exchange.StatesDifferAt,
+            VersionConflict = exchange.VersionConflict,
             Wait = wait,
             LogPause = LogPause,
             ApplyPause = ApplyPause.Reason,

@@ -1,3 +1,4 @@
+using System.Text;
 using Loom.Raft.Consensus;
 
 namespace Loom.Raft.Transport;
@@ -56,10 +57,11 @@ internal static class MessageCodec
             Heartbeat heartbeat => ((heartbeat.Plan is null ? 7 : 9) * NumberSize) + BoolSize,
             HeartbeatResponse response => ((response.Report is null ? 3 : 5) * NumberSize) + (2 * BoolSize),
             AppendRefused or ReadLeaseGrant => 4 * NumberSize,
-            PreVoteRequest or SnapshotNeeded or StateReport or ReadIndexResponse or ReadLeaseRequest => 3 * NumberSize,
+            PreVoteRequest or SnapshotNeeded or ReadIndexResponse or ReadLeaseRequest => 3 * NumberSize,
             VoteRequest or VoteResponse => (2 * NumberSize) + BoolSize,
             AppendAccepted or ReadIndexRequest or ReadLeaseReceipt or ReadLeaseRelease => 2 * NumberSize,
             ReadLeaseRecall => NumberSize,
+            StateReport report => (3 * NumberSize) + sizeof(uint) + Encoding.UTF8.GetByteCount(report.Version),
             PreVoteResponse => BoolSize,
             TimeoutNow => 0,
             _ => throw NoEncoding(message),
@@ -99,6 +101,7 @@ internal static class MessageCodec
                 writer.Int64(report.Index);
                 writer.UInt64((ulong)(report.Hash >> 64));
                 writer.UInt64((ulong)report.Hash);
+                writer.Text(report.Version);
                 break;
             case ReadMessage read:
                 EncodeRead(writer, read);
@@ -299,6 +302,7 @@ internal static class MessageCodec
             {
                 Index = reader.Int64(),
                 Hash = new UInt128(reader.UInt64(), reader.UInt64()),
+                Version = reader.Text(),
             },
             _ => throw UnknownKind(kind),
         };

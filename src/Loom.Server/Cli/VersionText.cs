@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using Loom.AspNetCore.Etcd;
+using Loom.Platform;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli;
 

@@ -174,6 +174,9 @@ internal sealed record MemberReport
     /// </summary>
     public long DiffersAt { get; set; }
 
+    /// <summary>A sentence that names the versions of Loom whose data differs, or null.</summary>
+    public string? VersionConflict { get; set; }
+
     /// <summary>Whether a member that did not respond may still have a good copy of the lost values.</summary>
     public bool CopiesMayBeLeft { get; set; }
 

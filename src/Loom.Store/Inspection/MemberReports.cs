@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Platform;
 using Loom.Raft;
 using Loom.Store.Diagnostics;
 
@@ -67,6 +68,7 @@ internal static class MemberReports
             IsDiskStalled = raft is { Stall: not null, Wait.Cause: Raft.Model.StallCause.Disk },
             ApplyLacksValue = raft.ApplyLacksData,
             DiffersAt = Math.Max(raft.QuarantinedAt, raft.StatesDifferAt),
+            VersionConflict = raft.VersionConflict,
             CopiesMayBeLeft = !status.Damage.AllResponded,
             SpacePause = raft.SpacePause,
             HasLostFiles = raft.HasLostFiles,

@@ -466,8 +466,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         {
             log.LogCritical(
                 StoreEvents.NoMajorityAgrees,
-                "The members' data differs at entry {Index}, and no majority agrees: the alarm CORRUPT stops all writes. Compare the members with: loom doctor --hashes. One at a time, move the data directory of a wrong member aside, and start it again. Then: loom alarm disarm",
-                raft.StatesDifferAt
+                "The members' data differs at entry {Index}, and no majority agrees: the alarm CORRUPT stops all writes. {Versions}Compare the members with: loom doctor --hashes. One at a time, move the data directory of a wrong member aside, and start it again. Then: loom alarm disarm",
+                raft.StatesDifferAt,
+                raft.VersionConflict is { } conflict ? conflict + " " : ""
             );
         }
     }

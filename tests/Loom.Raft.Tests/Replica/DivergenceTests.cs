@@ -111,4 +111,15 @@ public sealed class DivergenceTests
             "this replica's own report of it is long gone"
         );
     }
+
+    [Test]
+    public void A_decided_round_does_not_wait_for_a_member_that_is_down()
+    {
+        Divergence seen = new(A);
+        Array.ForEach(Three, member => seen.Add(0, member, 64, 7));
+        seen.Add(0, D, 64, 5);
+
+        Assert.That(seen.Validate(0, [A, B, C, D, new(5)]), Is.EqualTo(DivergenceVerdict.None));
+        Assert.That(seen.Deadline, Is.EqualTo(long.MaxValue));
+    }
 }

@@ -39,6 +39,7 @@ internal sealed class ReplicaNode
         Applier = new Applier(Machine, Sessions)
         {
             MarkInterval = 64,
+            MarkPeriod = options.IdleReportInterval,
             Observer = (index, hash) => Hashes[index] = hash,
         };
         OpenedState opened = Open(new StateOrigin(5, Id, log.BaseIndex, log.LastIndex));

@@ -266,6 +266,7 @@ public sealed class CodecTests
             nameof(UInt64) => bits,
             nameof(UInt128) => new UInt128(bits, (ulong)number),
             nameof(Boolean) => coin,
+            nameof(String) => $"0.9.{number}",
             nameof(MemberId) => new MemberId(bits),
             nameof(FailoverPlan) => coin ? new FailoverPlan(bits, number) : null,
             nameof(FailoverReport) => coin ? new FailoverReport(number, number / 3) : null,

@@ -69,6 +69,7 @@ internal sealed class MemberProcess
         };
         Applier = new Applier(Machine, new SessionTable())
         {
+            MarkPeriod = cluster.Swarm.ReportInterval,
             Observer = (index, hash) => cluster.Checker.ObserveHash(member.Number, index, hash),
         };
         OpenedState opened = Open(new StateOrigin(SimCluster.ClusterId, member.Id, Log.BaseIndex, Log.LastIndex));
@@ -117,6 +118,8 @@ internal sealed class MemberProcess
                 ClusterId = SimCluster.ClusterId,
                 HeartbeatInterval = cluster.Swarm.Heartbeat,
                 MeasuresSilence = cluster.Swarm.Detector != DetectorKind.Wrong,
+                IdleReportInterval = cluster.Swarm.ReportInterval,
+                Version = "simulated",
                 LevelOf = id => Greeting?.LevelOf(id) ?? 0,
                 ElectionTimeout = cluster.Swarm.ElectionTimeout,
                 SnapshotCatchUpEntries = cluster.Swarm.CatchUpEntries,
@@ -300,6 +303,11 @@ internal sealed class MemberProcess
 
         cluster.Checker.Observe(member.Number);
         cluster.ReadLeases.Check();
+        if (cluster.Swarm.ReportInterval > 0 && replica.QuarantinedAt + replica.StatesDifferAt > 0)
+        {
+            throw new SimulationFailure("false-accusation", $"n{member.Number} believes that the states differ");
+        }
+
         CarryOut(effects);
     }
 

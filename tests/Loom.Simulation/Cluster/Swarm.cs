@@ -47,6 +47,12 @@ internal sealed record Swarm
     /// <summary>From this seed on, a caller on each member takes turns at one hot key (X5).</summary>
     public const ulong FirstWithTurns = 8_000_000;
 
+    /// <summary>From this seed on, members also compare their hashes by time, as in production (S5).</summary>
+    public const ulong FirstWithTimedReports = 9_000_000;
+
+    /// <summary>The time between two reports of a hash, in ns, or 0.</summary>
+    public long ReportInterval { get; init; }
+
     public DetectorKind Detector { get; init; }
 
     /// <summary>How long a write waits for others to join it, ns. 0: no write shares its entry.</summary>
@@ -382,6 +388,7 @@ internal sealed record Swarm
             Places = changeEvery > 0 ? WithSpares(places, changes) : places,
             ChangeEvery = changeEvery,
             ChangesGoal = seed >= FirstWithGoalChanges,
+            ReportInterval = seed >= FirstWithTimedReports ? 200 * Ns.Millisecond : 0,
             FarRoundTrip = HasCounters(seed) ? random.Split("counters").Pick([0, 0, 0, Ns.Millisecond]) : long.MaxValue,
             MoveEvery = moves ? random.Split("moves").Between(3, 15) * election : 0,
             FailoverDelay = movesVotes ? votes.Between(3, 6) * election : 0,

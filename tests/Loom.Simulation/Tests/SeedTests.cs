@@ -209,4 +209,8 @@ internal sealed class SeedTests
         SeedReport report = Simulation.Run(regression.Seed);
         Assert.That(report.Failure, Is.Null, () => $"{regression.What}: {Program.Describe(report)}");
     }
+
+    [Test]
+    public void Frequent_comparisons_of_hashes_accuse_no_member([Range(0, 19)] int offset) =>
+        Assert.That(Simulation.Run(Swarm.FirstWithTimedReports + (ulong)offset).Failure, Is.Null);
 }

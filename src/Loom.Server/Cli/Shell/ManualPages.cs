@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
+using Loom.Platform;
 using Loom.Server.Configuration;
-using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Shell;
 

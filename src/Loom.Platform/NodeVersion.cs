@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace Loom.Store.Inspection;
+namespace Loom.Platform;
 
 /// <summary>Loom's own version, from the assembly.</summary>
 internal static class NodeVersion
