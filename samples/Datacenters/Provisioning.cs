@@ -26,7 +26,7 @@ internal sealed class Provisioning(ILoomStore store, JobQueue jobs)
                 if (existing is null)
                 {
                     t.Put(Clusters, name, new Cluster(request));
-                    jobs.Enqueue(t, new CreateCluster(name, request));
+                    t.Enqueue(jobs, new CreateCluster(name, request));
                 }
             },
             ct

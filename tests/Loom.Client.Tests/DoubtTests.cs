@@ -18,7 +18,7 @@ internal sealed class DoubtTests
         await using TestServer server = await new TestServer().StartAsync();
         await using LoomClient client = server.Connect();
         JobQueue jobs = new(client, "mail");
-        string id = (await jobs.EnqueueAsync(Bytes("ann"), new() { Kind = "welcome" })).Id;
+        string id = await jobs.EnqueueAsync(Bytes("ann"), new() { Kind = "welcome" });
         server.BeforeLoss = async () => await server.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, server.Id);
 
         await Assert.ThatAsync(

@@ -61,7 +61,7 @@ internal sealed class FirstGuessTests
         await store.PutAsync(name + "/key", pear);
         await store.Map<string, Item>(name).PutAsync("map", pear);
         await store.CommitAsync(t => t.Put(name + "/transaction", pear));
-        JobDetails job = (await jobs.GetAsync((await jobs.EnqueueAsync(pear)).Id))!;
+        JobDetails job = (await jobs.GetAsync(await jobs.EnqueueAsync(pear)))!;
 
         IEnumerable<ReadOnlyMemory<byte>> stored = (await store.RangeAsync(KeyRange.Prefix(name)))
             .KeyValues.Select(pair => pair.Value)

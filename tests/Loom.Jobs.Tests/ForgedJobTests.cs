@@ -50,7 +50,7 @@ public sealed class ForgedJobTests
             {
                 "cancel" => queue.Jobs.CancelAsync(ChildId),
                 "cancel all" => queue.Jobs.CancelAllAsync(new()),
-                "transaction" => queue.Test.Store.CommitAsync(t => queue.Jobs.Cancel(t, ChildId)),
+                "transaction" => queue.Test.Store.CommitAsync(t => t.Cancel(queue.Jobs, ChildId)),
                 _ => Task.CompletedTask,
             }
         );
@@ -145,7 +145,7 @@ public sealed class ForgedJobTests
         queue.Start(queue: "other");
         await queue.BeginAsync();
 
-        await queue.Test.Store.CommitAsync(t => queue.Jobs.Signal(t, "j/:c/:c/:c", new Purchase(1)));
+        await queue.Test.Store.CommitAsync(t => t.Signal(queue.Jobs, "j/:c/:c/:c", new Purchase(1)));
 
         Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
     }

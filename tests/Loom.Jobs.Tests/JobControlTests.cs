@@ -64,10 +64,8 @@ internal sealed class JobControlTests
         await using ManualWorker worker = queue.Jobs.OpenManualWorker();
         JobOptions replacing = new() { Id = "j", ReplaceExisting = true };
         await queue.Jobs.EnqueuePlainAsync("old", replacing with { Delay = TimeSpan.FromMinutes(minutes) });
-        Assert.That((await queue.Jobs.EnqueuePlainAsync("ignored", new() { Id = "j" })).WasAdded, Is.False);
-        Assert.That(
-            (await queue.Jobs.EnqueuePlainAsync("new", replacing with { Delay = TimeSpan.FromMinutes(90) })).WasAdded
-        );
+        Assert.That(await queue.Jobs.TryEnqueuePlainAsync("ignored", new() { Id = "j" }), Is.False);
+        Assert.That(await queue.Jobs.TryEnqueuePlainAsync("new", replacing with { Delay = TimeSpan.FromMinutes(90) }));
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(89.9));
         await worker.NothingIsDueAsync(queue.Jobs);
 
@@ -75,7 +73,7 @@ internal sealed class JobControlTests
         JobContext job = await worker.NextAsync();
         Assert.That(job.GetPayload<string>(), Is.EqualTo("new"));
         await job.CompleteAsync();
-        Assert.That((await queue.Jobs.EnqueuePlainAsync("again", replacing)).WasAdded);
+        Assert.That(await queue.Jobs.TryEnqueuePlainAsync("again", replacing));
         Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo((string[])["j"]));
     }
 
@@ -134,7 +132,7 @@ internal sealed class JobControlTests
         await using RunningQueue queue = new();
         await using ManualWorker worker = queue.Jobs.OpenManualWorker();
         JobOptions later = Plain with { Delay = TimeSpan.FromDays(1) };
-        IReadOnlyList<EnqueueResult> added = await queue.Jobs.EnqueueManyAsync(Enumerable.Range(0, 2000), _ => later);
+        IReadOnlyList<string> added = await queue.Jobs.EnqueueManyAsync(Enumerable.Range(0, 2000), _ => later);
         Assert.That(
             queue.Test.Store.Local().Range(new(KeyRange.All)).KeyValues.Select(pair => pair.ModRevision).Distinct(),
             Has.Exactly(1).Items
@@ -143,10 +141,10 @@ internal sealed class JobControlTests
         await queue.Test.AdvanceAsync(TimeSpan.Zero);
         Assert.That(worker.Parts.View.Summary.Keys, Is.EqualTo(1), "only the worker's own key");
 
-        Assert.That(await queue.Jobs.RetryAsync(added[7].Id));
+        Assert.That(await queue.Jobs.RetryAsync(added[7]));
         JobContext running = await worker.NextAsync();
         Assert.That(await queue.Jobs.PurgeAsync(JobState.Waiting), Is.EqualTo(1999));
-        Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo([added[7].Id]));
+        Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo([added[7]]));
         Assert.That(Keys(queue.Test.Store.Local()), Has.Length.EqualTo(1), "no timer of a purged job is left");
     }
 

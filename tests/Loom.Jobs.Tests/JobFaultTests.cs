@@ -161,7 +161,7 @@ internal sealed class JobFaultTests
             { }
         }
 
-        private static Task<EnqueueResult> EnqueueAsync(ILoomReplica store, string id) =>
+        private static Task<string> EnqueueAsync(ILoomReplica store, string id) =>
             new JobQueue(store, "q").EnqueuePlainAsync(OptionsOf(id));
 
         private static JobOptions OptionsOf(string id) => new() { Id = id, MaxAttempts = int.MaxValue };

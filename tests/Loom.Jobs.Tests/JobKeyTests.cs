@@ -29,7 +29,7 @@ internal sealed class JobKeyTests
             {
                 await (
                     isInTransaction
-                        ? queue.Test.Store.CommitAsync(t => queue.Jobs.Enqueue(t, version, Replacing))
+                        ? queue.Test.Store.CommitAsync(t => t.Enqueue(queue.Jobs, version, Replacing))
                         : (Task)queue.Jobs.EnqueueAsync(version, Replacing)
                 );
             }
@@ -63,7 +63,7 @@ internal sealed class JobKeyTests
             await queue.Test.Store.CommitAsync(t =>
             {
                 t.Put("order", 2);
-                queue.Jobs.Enqueue(t, 2, options);
+                t.Enqueue(queue.Jobs, 2, options);
             });
 
         Assert.That(() => CommitAsync(Keyed), Shop.Refused(LoomErrorCode.JobAlreadyExists));
@@ -84,7 +84,7 @@ internal sealed class JobKeyTests
                 await queue.Test.Store.CommitAsync(t =>
                 {
                     t.Put("order", 2);
-                    queue.Jobs.Enqueue(t, 2, Keyed);
+                    t.Enqueue(queue.Jobs, 2, Keyed);
                     Shop.Outside(async () => await queue.Jobs.EnqueueAsync(1, Keyed));
                 }),
             Shop.Refused(LoomErrorCode.JobAlreadyExists)
@@ -100,8 +100,8 @@ internal sealed class JobKeyTests
             async () =>
                 await queue.Test.Store.CommitAsync(t =>
                 {
-                    queue.Jobs.Enqueue(t, 1, Keyed);
-                    queue.Jobs.Enqueue(t, 2, Keyed);
+                    t.Enqueue(queue.Jobs, 1, Keyed);
+                    t.Enqueue(queue.Jobs, 2, Keyed);
                 }),
             Shop.Refused(LoomErrorCode.JobAlreadyExists)
         );
@@ -114,7 +114,7 @@ internal sealed class JobKeyTests
         await using RunningQueue queue = new();
         JobDetails? seen = null;
         await queue.Test.Store.CommitAsync(async t =>
-            seen = await queue.Jobs.GetAsync(queue.Jobs.Enqueue(t, 7, Keyed))
+            seen = await queue.Jobs.GetAsync(t.Enqueue(queue.Jobs, 7, Keyed))
         );
         Assert.That(seen?.GetPayload<int>(), Is.EqualTo(7));
     }
@@ -128,8 +128,8 @@ internal sealed class JobKeyTests
         await using ManualWorker worker = queue.Jobs.OpenManualWorker();
         await BringToAsync(state, queue.Jobs, worker);
 
-        Assert.That((await queue.Jobs.EnqueueAsync(1, Keyed)).WasAdded, Is.False);
-        Assert.That((await queue.Jobs.EnqueueManyAsync([1], _ => Keyed)).Single().WasAdded, Is.False);
+        Assert.That(await queue.Jobs.TryEnqueueAsync(1, Keyed), Is.False);
+        Assert.That((await queue.Jobs.EnqueueManyAsync([1], _ => Keyed)).Single(), Is.EqualTo(Keyed.Id));
         await worker.NothingIsDueAsync(queue.Jobs);
         Assert.That((await queue.Jobs.InfoAsync("doc")).State, Is.EqualTo(state));
     }

@@ -28,7 +28,7 @@ internal sealed partial class JobKindTests
         using IHost old = await StartAsync(test, loom => loom.AddJobHandler<Creator>());
         JobQueue anyKind = new(test.Store, "default");
         await old.Services.GetRequiredService<JobQueue>().EnqueueAsync(new CreateVm("a"));
-        string id = (await anyKind.EnqueueAsync(new DeleteVm("b"))).Id;
+        string id = await anyKind.EnqueueAsync(new DeleteVm("b"));
         await test.RunJobsAsync();
         Assert.That(calls, Is.EqualTo((string[])["create a"]));
         Assert.That(

@@ -119,7 +119,7 @@ internal sealed class JobLimitTests
         await using ManualWorker worker = jobs.OpenManualWorker(new() { LeaseTimeToLive = TimeSpan.FromHours(1) });
         await jobs.EnqueuePlainAsync();
         JobContext first = await worker.NextAsync();
-        string id = (await jobs.EnqueuePlainAsync()).Id;
+        string id = await jobs.EnqueuePlainAsync();
 
         TaskCompletionSource sent = new(),
             arrives = new();

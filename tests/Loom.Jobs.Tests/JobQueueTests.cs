@@ -21,7 +21,7 @@ internal sealed class JobQueueTests
                 if (await t.GetAsync("order") is null)
                 {
                     t.Put("order", attempt);
-                    jobs.Enqueue(t, B(attempt), Plain);
+                    t.Enqueue(jobs, B(attempt), Plain);
                 }
             });
         }
@@ -29,7 +29,7 @@ internal sealed class JobQueueTests
         await Assert.ThrowsAsync<IOException>(async () =>
             await test.Store.CommitAsync(t =>
             {
-                jobs.Enqueue(t, B("third"), Plain);
+                t.Enqueue(jobs, B("third"), Plain);
                 throw new IOException();
             })
         );
@@ -103,7 +103,7 @@ internal sealed class JobQueueTests
         await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(new() { MaxRetryDelay = TimeSpan.FromSeconds(3) });
-        string id = (await jobs.EnqueuePlainAsync(B("p"), new() { MaxAttempts = 4 })).Id;
+        string id = await jobs.EnqueuePlainAsync(B("p"), new() { MaxAttempts = 4 });
         foreach (int seconds in (int[])[1, 2, 3])
         {
             JobContext failing = await worker.NextAsync();
@@ -140,7 +140,7 @@ internal sealed class JobQueueTests
         await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker();
-        string id = (await jobs.EnqueuePlainAsync()).Id;
+        string id = await jobs.EnqueuePlainAsync();
         JobContext job = await worker.NextAsync();
         Assert.That(await jobs.CancelAsync(id));
         await CancelledAsync(job.Held.Token);
@@ -162,7 +162,7 @@ internal sealed class JobQueueTests
         await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker();
-        string id = (await jobs.EnqueuePlainAsync()).Id;
+        string id = await jobs.EnqueuePlainAsync();
         JobContext job = await worker.NextAsync();
         await Assert.ThrowsAsync<IOException>(() => job.HeartbeatAsync(B("1"), _ => throw new IOException()));
         await Assert.ThrowsAsync<IOException>(() => job.CompleteAsync(_ => throw new IOException()));
@@ -190,7 +190,7 @@ internal sealed class JobQueueTests
         foreach (int[] some in Enumerable.Range(0, 1_100).Chunk(100))
         {
             await test.Store.CommitAsync(t =>
-                Array.ForEach(some, i => jobs.Enqueue(t, i, Plain with { Id = $"{i:D4}", Priority = i == 700 ? 1 : 0 }))
+                Array.ForEach(some, i => t.Enqueue(jobs, i, Plain with { Id = $"{i:D4}", Priority = i == 700 ? 1 : 0 }))
             );
         }
 

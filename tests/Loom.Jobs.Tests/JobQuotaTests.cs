@@ -28,7 +28,7 @@ internal sealed class JobQuotaTests
         for (int done = 1; done < count; done++)
         {
             JobContext job = await worker.NextAsync();
-            await (done == 1 ? job.CompleteAsync(t => next.Enqueue(t, job.Payload, Plain)) : job.CompleteAsync());
+            await (done == 1 ? job.CompleteAsync(t => t.Enqueue(next, job.Payload, Plain)) : job.CompleteAsync());
         }
 
         Assert.That(await jobs.IdsAsync(JobState.Done), Has.Length.EqualTo(count - 1));
@@ -160,8 +160,8 @@ internal sealed class JobQuotaTests
             () => jobs.EnqueuePlainAsync(new() { Id = "own" }),
             () => jobs.EnqueuePlainAsync(new() { Id = "first", ReplaceExisting = true }),
             () => jobs.EnqueueManyAsync([1, 2], _ => Plain),
-            async () => await test.Store.CommitAsync(t => jobs.Enqueue(t, 1, Plain)),
-            async () => await test.Store.CommitAsync(t => jobs.Enqueue(t, 1, Plain with { Id = "own" })),
+            async () => await test.Store.CommitAsync(t => t.Enqueue(jobs, 1, Plain)),
+            async () => await test.Store.CommitAsync(t => t.Enqueue(jobs, 1, Plain with { Id = "own" })),
         ];
         foreach (Func<Task> enqueue in refused)
         {
@@ -171,9 +171,9 @@ internal sealed class JobQuotaTests
 
         await using ManualWorker worker = jobs.OpenManualWorker();
         JobContext job = await worker.NextAsync();
-        await job.Fenced.CommitAsync(t => next.Enqueue(t, 1, Plain));
-        await job.HeartbeatAsync(1, t => next.Enqueue(t, 2, Plain));
-        await job.CompleteAsync(t => next.Enqueue(t, 3, Plain));
+        await job.Fenced.CommitAsync(t => t.Enqueue(next, 1, Plain));
+        await job.HeartbeatAsync(1, t => t.Enqueue(next, 2, Plain));
+        await job.CompleteAsync(t => t.Enqueue(next, 3, Plain));
         Assert.That(await next.IdsAsync(), Has.Length.EqualTo(3));
         Assert.That(test.Store.Local().Status.Alarms, Is.Empty);
     }

@@ -23,7 +23,7 @@ internal sealed class JobResponseTests
         JobQueue jobs = new(store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
-        string id = (await jobs.EnqueuePlainAsync(B("p"))).Id;
+        string id = await jobs.EnqueuePlainAsync(B("p"));
         node.Deduplicates = deduplicated;
         node.LostResponse = deduplicated ? null : Once();
         JobContext job = await worker.NextAsync();
@@ -64,7 +64,7 @@ internal sealed class JobResponseTests
         JobQueue jobs = new(store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
-        string id = (await jobs.EnqueuePlainAsync()).Id;
+        string id = await jobs.EnqueuePlainAsync();
         JobContext job = await worker.NextAsync();
         await jobs.CancelAsync(id);
         node.LostResponse = Once();
@@ -108,8 +108,8 @@ internal sealed class JobResponseTests
         await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(Patient);
-        string first = (await jobs.EnqueuePlainAsync()).Id;
-        string second = (await jobs.EnqueuePlainAsync()).Id;
+        string first = await jobs.EnqueuePlainAsync();
+        string second = await jobs.EnqueuePlainAsync();
         JobContext given = await worker.NextAsync();
         JobContext kept = await worker.NextAsync();
         await test.Store.Local().Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
@@ -136,7 +136,7 @@ internal sealed class JobResponseTests
         await using ManualWorker worker = jobs.OpenManualWorker(Patient);
         await jobs.EnqueuePlainAsync();
         JobContext other = await worker.NextAsync();
-        string id = (await jobs.EnqueuePlainAsync()).Id;
+        string id = await jobs.EnqueuePlainAsync();
         JobContext job = await worker.NextAsync();
         node.Fault = isWrite => isWrite ? new RaftException(RaftErrorCode.Stopped, "refused") : null;
         await job.Held.DisposeAsync();

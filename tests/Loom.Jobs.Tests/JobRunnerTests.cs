@@ -43,7 +43,7 @@ internal sealed class JobRunnerTests
         int refusals = 0;
         node.Fault = isWrite =>
             isWrite && Interlocked.Decrement(ref refusals) >= 0 ? new(RaftErrorCode.Overloaded, "busy") : null;
-        string first = (await jobs.EnqueuePlainAsync()).Id;
+        string first = await jobs.EnqueuePlainAsync();
         Task running = jobs.RunWorkerAsync(
             (job, token) =>
             {
@@ -90,7 +90,7 @@ internal sealed class JobRunnerTests
         ILoomStore store = SuiteStore.Open();
         JobQueue jobs = new(store, "q");
         await using ManualWorker worker = jobs.OpenManualWorker(new() { LeaseTimeToLive = TimeSpan.FromHours(1) });
-        string id = (await jobs.EnqueuePlainAsync()).Id;
+        string id = await jobs.EnqueuePlainAsync();
         JobContext job = await worker.NextAsync();
         await job.FailAsync(new string('x', 1999) + "\U0001F600", retry: false);
         Assert.That((await jobs.InfoAsync(id)).Error, Does.StartWith("xxx"));

@@ -27,7 +27,7 @@ internal sealed class JobSampleTests
             t =>
             {
                 t.Put("requests/7", "ann");
-                exports.Enqueue(t, new Export("ann", Pages: 3), new JobOptions { Id = "request-7" });
+                t.Enqueue(exports, new Export("ann", Pages: 3), new JobOptions { Id = "request-7" });
             },
             ct
         );

@@ -32,7 +32,7 @@ internal sealed class JobSurvivalTests
 
         await (
             isInTransaction
-                ? test.Store.CommitAsync(t => jobs.Enqueue(t, B(""), keyed))
+                ? test.Store.CommitAsync(t => t.Enqueue(jobs, B(""), keyed))
                 : (Task)jobs.EnqueuePlainAsync(keyed)
         );
 
@@ -50,9 +50,8 @@ internal sealed class JobSurvivalTests
         node.Deduplicates = deduplicates;
         JobQueue jobs = new(store, "q");
         JobOptions keyed = new() { Id = "k" };
-        EnqueueResult first = await jobs.EnqueuePlainAsync(1, keyed);
-        EnqueueResult second = await jobs.EnqueuePlainAsync(2, keyed);
-        Assert.That((first.Id, first.WasAdded, second.Id, second.WasAdded), Is.EqualTo(("k", true, "k", false)));
+        Assert.That(await jobs.TryEnqueuePlainAsync(1, keyed), Is.True);
+        Assert.That(await jobs.TryEnqueuePlainAsync(2, keyed), Is.False);
     }
 
     [Test]

@@ -69,7 +69,7 @@ internal sealed class JobTakeoverTests
     {
         await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
-        string id = (await jobs.EnqueuePlainAsync(new() { MaxAttempts = 1 })).Id;
+        string id = await jobs.EnqueuePlainAsync(new() { MaxAttempts = 1 });
         for (int i = 0; i < 4; i++)
         {
             SuiteProcess victim = test.StartProcess();
@@ -157,7 +157,7 @@ internal sealed class JobTakeoverTests
         Assert.That(async () => await waiting, Throws.TypeOf<ObjectDisposedException>());
 
         Task running = jobs.RunWorkerAsync((_, _) => Task.CompletedTask);
-        await jobs.UntilAsync((await jobs.EnqueuePlainAsync()).Id, JobState.Done);
+        await jobs.UntilAsync(await jobs.EnqueuePlainAsync(), JobState.Done);
         await test.DisposeAsync();
         Assert.That(
             async () => await running.WaitAsync(Limit),

@@ -64,8 +64,8 @@ internal sealed class JobTransactionTests
                         })) : job.CompleteAsync(Put, token),
             stop.Token
         );
-        EnqueueResult added = await jobs.EnqueueAsync(1, new JobOptions { Kind = "k", MaxAttempts = 1 });
-        JobDetails? ended = await jobs.WaitForCompletionAsync(added.Id).WaitAsync(Wait.Timeout);
+        string added = await jobs.EnqueueAsync(1, new JobOptions { Kind = "k", MaxAttempts = 1 });
+        JobDetails? ended = await jobs.WaitForCompletionAsync(added).WaitAsync(Wait.Timeout);
         await stop.CancelAsync();
         await working;
 

@@ -61,7 +61,7 @@ internal sealed class ReceiptSampleTests
             await store.CommitAsync(t =>
             {
                 t.Put("orders/8", "2 apples");
-                jobs.Enqueue(t, new Receipt("ann@example.com"), new JobOptions { Id = "receipt-8" });
+                t.Enqueue(jobs, new Receipt("ann@example.com"), new JobOptions { Id = "receipt-8" });
             });
             // end
         }

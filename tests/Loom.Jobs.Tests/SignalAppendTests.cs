@@ -102,8 +102,8 @@ public sealed class SignalAppendTests
         await SendSlowlyAsync(queue, 1, () => SendAsync(queue, "call", 1, "1"));
         await queue.Test.Store.CommitAsync(t =>
         {
-            queue.Jobs.Signal(t, Id, new Purchase(2), "2");
-            queue.Jobs.Signal(t, Id, new Purchase(2), "2");
+            t.Signal(queue.Jobs, Id, new Purchase(2), "2");
+            t.Signal(queue.Jobs, Id, new Purchase(2), "2");
         });
 
         Assert.That(queue.Keys, Has.Exactly(3).Contains("/signals/"));
@@ -204,7 +204,7 @@ public sealed class SignalAppendTests
         {
             "call" => queue.Jobs.SignalAsync(Id, new Purchase(amount), signalId),
             "start" => queue.Jobs.SignalOrEnqueueAsync("", Of("main") with { Id = Id }, new Purchase(amount), signalId),
-            _ => queue.Test.Store.CommitAsync(t => queue.Jobs.Signal(t, Id, new Purchase(amount), signalId)),
+            _ => queue.Test.Store.CommitAsync(t => t.Signal(queue.Jobs, Id, new Purchase(amount), signalId)),
         };
 
     /// <summary>Prepares a signal in a transaction, and commits it after other work. Returns the transaction's runs.</summary>
@@ -216,7 +216,7 @@ public sealed class SignalAppendTests
         Task commit = queue.Test.Store.CommitAsync(async t =>
         {
             runs++;
-            queue.Jobs.Signal(t, Id, new Purchase(amount), $"{amount}");
+            t.Signal(queue.Jobs, Id, new Purchase(amount), $"{amount}");
 
             // A read waits until the writes before it are prepared.
             await t.GetAsync("other"u8.ToArray());

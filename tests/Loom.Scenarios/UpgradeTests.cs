@@ -2,6 +2,7 @@ using Grpc.Core;
 using Loom.Client.Protos.Etcd;
 using Loom.Raft.Model;
 using Loom.Scenarios.Processes;
+using Loom.Scenarios.Versions;
 using Loom.Scenarios.Workload;
 using Loom.Store.Inspection;
 using Loom.TestNodes;
@@ -56,6 +57,35 @@ public sealed class UpgradeTests
         await RequireNoWayBackAsync(cluster, user, first);
 
         await user.StopAsync();
+        Assert.That(user.Failures, Is.Empty);
+        Assert.That(user.Written, Is.GreaterThan(10));
+        await RequireSameStateAsync(cluster, user);
+    }
+
+    [Test]
+    [Explicit(TwoBuildsTests.HowToRun)]
+    [Category(TwoBuildsTests.Category)]
+    public async Task Nodes_of_an_earlier_build_are_upgraded_and_rolled_back_without_a_failed_write()
+    {
+        string earlier = Path.Combine(TwoBuildsTests.EarlierBuild, "loom.dll");
+        using ProcessCluster cluster = Clusters.NewThree(null);
+        cluster.Members.ToList().ForEach(member => member.Program = earlier);
+        await cluster.ServeAsync();
+        UserTraffic user = await UserTraffic.StartAsync(cluster);
+        string before = (await cluster.StatusAsync(cluster.Members[0]))!.Version;
+
+        foreach (string program in (string[])[NodeProgram.Today, earlier])
+        {
+            foreach (MemberProcess member in cluster.Members)
+            {
+                member.Program = program;
+                await ReplaceAsync(cluster, user, member, null);
+                Assert.That((await cluster.StatusAsync(member))!.Version == before, Is.EqualTo(program == earlier));
+            }
+        }
+
+        await user.StopAsync();
+        TestContext.Out.WriteLine($"nodes of {before}: {user.Written} writes");
         Assert.That(user.Failures, Is.Empty);
         Assert.That(user.Written, Is.GreaterThan(10));
         await RequireSameStateAsync(cluster, user);

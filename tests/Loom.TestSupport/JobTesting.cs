@@ -19,10 +19,10 @@ internal static class JobTesting
     public static ManualWorker OpenManualWorker(this JobQueue jobs, JobWorkerOptions? options = null) =>
         new(jobs.OpenWorker(options));
 
-    public static Task<EnqueueResult> EnqueuePlainAsync(this JobQueue jobs, JobOptions? options = null) =>
+    public static Task<string> EnqueuePlainAsync(this JobQueue jobs, JobOptions? options = null) =>
         jobs.EnqueuePlainAsync(ReadOnlyMemory<byte>.Empty, options);
 
-    public static Task<EnqueueResult> EnqueuePlainAsync<T>(this JobQueue jobs, T payload, JobOptions? options = null) =>
+    public static Task<string> EnqueuePlainAsync<T>(this JobQueue jobs, T payload, JobOptions? options = null) =>
         jobs.EnqueueAsync(payload, (options ?? Plain) with { Kind = Plain.Kind });
 
     public static async Task<JobInfo> InfoAsync(this JobQueue jobs, string id) => (await jobs.GetAsync(id))!.Info;
@@ -59,7 +59,7 @@ internal static class JobTesting
     /// </summary>
     public static async Task NothingIsDueAsync(this ManualWorker worker, JobQueue jobs)
     {
-        string last = (await jobs.EnqueuePlainAsync(new JobOptions { Priority = int.MinValue })).Id;
+        string last = await jobs.EnqueuePlainAsync(new JobOptions { Priority = int.MinValue });
         JobContext next = await worker.NextAsync();
         Assert.That(next.Id, Is.EqualTo(last), "no other job is due");
         await next.CompleteAsync();
@@ -74,4 +74,7 @@ internal static class JobTesting
                 .KeyValues.Select(pair => S(pair.Key))
                 .Where(key => !key.Contains("/live/worker/", StringComparison.Ordinal)),
         ];
+
+    public static Task<bool> TryEnqueuePlainAsync<T>(this JobQueue jobs, T payload, JobOptions options) =>
+        jobs.TryEnqueueAsync(payload, options with { Kind = options.Kind ?? Plain.Kind });
 }

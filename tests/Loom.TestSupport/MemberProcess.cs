@@ -47,6 +47,9 @@ internal sealed class MemberProcess : WatchedProcess
 
     public string DataDirectory { get; set; }
 
+    /// <summary>The path of the node that it runs.</summary>
+    public string Program { get; set; } = NodeProgram.Today;
+
     /// <summary>More flags. A flag that the cluster also sets replaces the cluster's.</summary>
     public IReadOnlyList<string> Options { get; set; } = [];
 

@@ -74,7 +74,7 @@ internal sealed class ProcessCluster : IDisposable
         string[] usual = [.. FlagsOf(member), "--listen-client-urls", member.ClientUrl, .. HasAllFlags ? derived : []];
         string[] given = [.. member.Options, .. flags];
         IEnumerable<string> kept = usual.Chunk(2).Where(flag => !given.Contains(flag[0])).SelectMany(flag => flag);
-        string[] command = NodeProgram.Command(NodeProgram.Today, ["serve", "--exit-with-stdin", .. kept, .. given]);
+        string[] command = NodeProgram.Command(member.Program, ["serve", "--exit-with-stdin", .. kept, .. given]);
         command = [.. member.Disk?.Wrapper ?? [], .. command];
         member.Start(NodeProgram.StartInfo(command, Root, member.Environment, member.OpenFiles));
     }

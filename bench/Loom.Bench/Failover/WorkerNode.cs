@@ -97,7 +97,7 @@ internal sealed class WorkerNode(int site, Dictionary<string, ILoomStore> stores
         JobQueue jobs = new(store, $"warm-{Guid.NewGuid():N}");
         using CancellationTokenSource stop = new();
         Task working = jobs.RunWorkerAsync((_, _) => Task.CompletedTask, null, stop.Token);
-        await jobs.WaitForCompletionAsync((await jobs.EnqueuePlainAsync()).Id);
+        await jobs.WaitForCompletionAsync(await jobs.EnqueuePlainAsync());
         await stop.CancelAsync();
         await working;
     }

@@ -12,12 +12,12 @@ internal static class JobShapes
     private static readonly byte[] Payload = new byte[JobLoad.PayloadBytes];
     private static readonly string[] Names = [.. Enumerable.Range(1, Steps).Select(step => $"step{step}")];
 
-    public static Task<EnqueueResult> EnqueueAsync(JobQueue jobs) => jobs.EnqueueAsync(Payload, Options);
+    public static Task<string> EnqueueAsync(JobQueue jobs) => jobs.EnqueueAsync(Payload, Options);
 
     public static async Task EnqueueManyAsync(JobQueue jobs, int count) =>
         await jobs.EnqueueManyAsync(Enumerable.Repeat(Payload, count), _ => Options);
 
-    public static Task<EnqueueResult> EnqueueWithStepsAsync(JobQueue jobs) => EnqueueAsync(jobs);
+    public static Task<string> EnqueueWithStepsAsync(JobQueue jobs) => EnqueueAsync(jobs);
 
     /// <summary>Returns whether the job's last step has run.</summary>
     public static async Task<bool> RunStepsAsync(JobContext job)

@@ -49,7 +49,7 @@ internal static class StepsAtScale
                     }),
                 stop.Token
             );
-            await jobs.WaitForCompletionAsync((await JobShapes.EnqueueAsync(jobs)).Id, token);
+            await jobs.WaitForCompletionAsync(await JobShapes.EnqueueAsync(jobs), token);
             await stop.CancelAsync();
             await working;
             return begun.Zip(begun.Skip(1), Stopwatch.GetElapsedTime).Order().ElementAt(steps / 2).TotalMilliseconds;
@@ -116,7 +116,7 @@ internal static class StepsAtScale
         JobQueue jobs = new(stores[0], "q");
         using CancellationTokenSource stop = new();
         Task working = jobs.RunWorkerAsync((claim, _) => claim.RunWorkflowAsync(CollectAsync), stop.Token);
-        string id = (await JobShapes.EnqueueAsync(jobs)).Id;
+        string id = await JobShapes.EnqueueAsync(jobs);
         int failed = 0;
         int read = 0;
 
@@ -157,7 +157,7 @@ internal static class StepsAtScale
                 await (
                     number % 2 == 0
                         ? own.SignalAsync(id, signal, ct)
-                        : store.CommitAsync(t => own.Signal(t, id, signal), ct)
+                        : store.CommitAsync(t => t.Signal(own, id, signal), ct)
                 );
             }
             catch (LoomException)

@@ -224,7 +224,7 @@ internal sealed class LoomDashboard
             RpcException wrong => (StatusCodes.Status400BadRequest, wrong.Status.Detail),
             _ => (
                 StatusCodes.Status504GatewayTimeout,
-                "The member did not finish this call in time. A change may still take place: look before you repeat it."
+                "The member did not finish this call in time. A change may still be applied, so repeat it only if it is safe to apply twice."
             ),
         };
         if (exception is LoomException { Code: LoomErrorCode code })

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Loom.Core.Records;
 
 namespace Loom;
@@ -25,6 +26,19 @@ public abstract class LoomOrderedSet<TBy, TKey, TValue>
 
     /// <summary>Selects all records.</summary>
     public LoomQuery<TKey, TValue> All() => Query(Whole);
+
+    /// <summary>Streams all records in order, from one revision. To filter or to page, start with <see cref="All"/>.</summary>
+    public async IAsyncEnumerable<LoomRecord<TKey, TValue>> ListAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+    {
+        await foreach (
+            LoomRecord<TKey, TValue> record in All().WithCancellation(cancellationToken).ConfigureAwait(false)
+        )
+        {
+            yield return record;
+        }
+    }
 
     /// <inheritdoc cref="LoomQuery{TKey, TValue}.CountAsync"/>
     public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>

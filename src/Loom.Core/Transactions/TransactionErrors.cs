@@ -60,7 +60,7 @@ internal static class TransactionErrors
 
     public static InvalidOperationException WritesDirectly() =>
         new(
-            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete, or a call that takes t, such as Enqueue(t, ...). Take a lock or a lease before the transaction."
+            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete or t.Enqueue. Take a lock or a lease before the transaction."
         );
 
     public static InvalidOperationException ReadsConditionalWrite() =>

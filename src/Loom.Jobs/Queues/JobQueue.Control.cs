@@ -76,11 +76,8 @@ public sealed partial class JobQueue
         }
     }
 
-    /// <summary>
-    /// Cancels a job as part of a transaction. If the job is unknown or has ended, the transaction commits without a
-    /// cancel.
-    /// </summary>
-    public void Cancel(LoomTransaction transaction, string id)
+    /// <summary>Implements <see cref="LoomTransactionJobExtensions.Cancel"/>.</summary>
+    internal void Cancel(LoomTransaction transaction, string id)
     {
         ArgumentNullException.ThrowIfNull(transaction);
         JobKeys.CheckId(id, nameof(id));

@@ -6,33 +6,8 @@ namespace Loom.Jobs;
 // The calls that enqueue jobs.
 public sealed partial class JobQueue
 {
-    /// <summary>
-    /// Adds a job to a transaction, so that the job and the data of the transaction appear together or not at all. This
-    /// replaces an outbox.
-    /// </summary>
-    /// <param name="transaction">
-    /// The transaction. The job counts as one of its operations, and nests up to ten more.
-    /// </param>
-    /// <param name="payload">
-    /// The value that the handler gets. Its type gives the kind of the job. It counts towards the size limit of the
-    /// request.
-    /// </param>
-    /// <param name="options">
-    /// The id, start time, attempts and limits of the job. If a job with this id exists, the commit fails with
-    /// JobAlreadyExists, unless <see cref="JobOptions.ReplaceExisting"/> or <see cref="JobOptions.SkipIfExists"/> is
-    /// set.
-    /// </param>
-    /// <returns>The id that the job has once the transaction has committed.</returns>
-    /// <example>
-    /// <code>
-    /// await store.CommitAsync(t =>
-    /// {
-    ///     t.Put("orders/7", order);
-    ///     store.Jobs("mail").Enqueue(t, new Mail(order.Customer));
-    /// });
-    /// </code>
-    /// </example>
-    public string Enqueue<T>(LoomTransaction transaction, T payload, JobOptions? options = null)
+    /// <summary>Implements <see cref="LoomTransactionJobExtensions.Enqueue"/>.</summary>
+    internal string Enqueue<T>(LoomTransaction transaction, T payload, JobOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(transaction);
         transaction.LacksDate |= LacksDateFor(options);
@@ -60,9 +35,10 @@ public sealed partial class JobQueue
     /// <param name="payload">The value that the handler gets. Its type gives the kind of the job.</param>
     /// <param name="options">The id, start time, attempts and limits of the job.</param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
-    /// <returns>The id of the job, and whether the job was added.</returns>
+    /// <returns>The id of the job. To learn whether that id was taken, call <see cref="TryEnqueueAsync"/> instead.</returns>
     /// <exception cref="LoomException">
     /// NoSpace: the data has reached four fifths of the quota. Workers still finish jobs.
+    /// JobAlreadyExists: the job that it should replace has steps to undo first.
     /// </exception>
     /// <example>
     /// <code>
@@ -71,10 +47,36 @@ public sealed partial class JobQueue
     ///     new JobOptions { Id = "reminder/7", RunAt = appointment.AddDays(-1), Deadline = appointment });
     /// </code>
     /// </example>
-    public async Task<EnqueueResult> EnqueueAsync<T>(
+    public async Task<string> EnqueueAsync<T>(
         T payload,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
+    )
+    {
+        (string id, bool wasAdded) = await AddOrReplaceAsync(payload, options, cancellationToken).ConfigureAwait(false);
+        return wasAdded || options is not { ReplaceExisting: true }
+            ? id
+            : throw new LoomException(
+                LoomErrorCode.JobAlreadyExists,
+                $"The job {id} in the queue {Name} has steps to undo, so it cannot be replaced yet. Nothing was written. Try again when they are undone.",
+                WriteOutcome.NotApplied
+            );
+    }
+
+    /// <summary>
+    /// Enqueues one job with its own <see cref="JobOptions.Id"/>, and returns whether it was added. The result is false if
+    /// the queue has kept an existing job with that id. In all else it is like <c>EnqueueAsync</c>.
+    /// </summary>
+    public async Task<bool> TryEnqueueAsync<T>(
+        T payload,
+        JobOptions options,
+        CancellationToken cancellationToken = default
+    ) => (await AddOrReplaceAsync(payload, options, cancellationToken).ConfigureAwait(false)).WasAdded;
+
+    private async ValueTask<(string Id, bool WasAdded)> AddOrReplaceAsync<T>(
+        T payload,
+        JobOptions? options,
+        CancellationToken cancellationToken
     )
     {
         // Prepare the job first, so that invalid arguments throw before we wait for the cluster's date.
@@ -88,12 +90,12 @@ public sealed partial class JobQueue
         bool wasAdded = options is { ReplaceExisting: true }
             ? await ChangeAsync(job.Id, old => ReplaceOf(job, old), cancellationToken).ConfigureAwait(false)
             : await AddAsync(job, cancellationToken).ConfigureAwait(false);
-        return new() { Id = job.Id, WasAdded = wasAdded };
+        return (job.Id, wasAdded);
     }
 
     /// <summary>Enqueues one job with a new id and the default options.</summary>
     [OverloadResolutionPriority(-1)]
-    public Task<EnqueueResult> EnqueueAsync<T>(T payload, CancellationToken cancellationToken) =>
+    public Task<string> EnqueueAsync<T>(T payload, CancellationToken cancellationToken) =>
         EnqueueAsync(payload, options: null, cancellationToken);
 
     /// <summary>
@@ -105,11 +107,11 @@ public sealed partial class JobQueue
     /// Returns the options of a job. <see cref="JobOptions.ReplaceExisting"/> is not supported here.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
-    /// <returns>For each payload in order, the id of its job and whether the job was added.</returns>
+    /// <returns>For each payload in order, the id of its job.</returns>
     /// <exception cref="LoomException">
     /// RequestTooLarge or TooManyOperations: nothing was enqueued. Make several calls.
     /// </exception>
-    public async Task<IReadOnlyList<EnqueueResult>> EnqueueManyAsync<T>(
+    public async Task<IReadOnlyList<string>> EnqueueManyAsync<T>(
         IEnumerable<T> payloads,
         Func<T, JobOptions?>? options = null,
         CancellationToken cancellationToken = default
@@ -120,7 +122,7 @@ public sealed partial class JobQueue
         if (Array.Exists(asked, job => job.Options is { ReplaceExisting: true }))
         {
             throw new ArgumentException(
-                "ReplaceExisting needs a read of each job. Nothing was written. Call Enqueue for each in one CommitAsync.",
+                "ReplaceExisting needs a read of each job. Nothing was written. Call t.Enqueue for each in one CommitAsync.",
                 nameof(options)
             );
         }
@@ -134,21 +136,12 @@ public sealed partial class JobQueue
         try
         {
             Transaction whole = SharedEntries.Together(Array.ConvertAll(all, job => JobWrites.AddIfFree(Keys, job)));
-            TransactionResult? result =
-                all.Length == 0 ? null : await run(whole, cancellationToken).ConfigureAwait(false);
-            TransactionResult[] own = result is { WasConfirmedByRetry: false }
-                ? [.. SharedEntries.Apart(result, all.Length)]
-                : [];
-            List<EnqueueResult> results = [];
-            foreach ((int place, NewJob job) in all.Index())
+            if (all.Length > 0)
             {
-                bool wasAdded = own is []
-                    ? await IsStoredAsync(job, cancellationToken).ConfigureAwait(false)
-                    : own[place].Succeeded;
-                results.Add(new() { Id = job.Id, WasAdded = wasAdded });
+                await run(whole, cancellationToken).ConfigureAwait(false);
             }
 
-            return results;
+            return Array.ConvertAll(all, job => job.Id);
         }
         catch (LoomException refusal) when (SharedEntries.IsTooLarge(refusal) && all.Length > 1)
         {
@@ -237,24 +230,5 @@ public sealed partial class JobQueue
         token.ThrowIfCancellationRequested();
         await Shared.RunAsync(add).WaitAsync(token).ConfigureAwait(false);
         return true;
-    }
-
-    /// <summary>
-    /// Reads whether an enqueue has added its job, after a response that only confirms that the transaction was
-    /// applied. An error of this read becomes an unknown outcome, because it must not suggest that nothing was
-    /// enqueued.
-    /// </summary>
-    private async ValueTask<bool> IsStoredAsync(NewJob job, CancellationToken token)
-    {
-        try
-        {
-            return !job.HasOwnId
-                || (await Reads.JobAsync(job.Id, [], token).ConfigureAwait(false)).Job?.Record.Nonce
-                    == job.Record.Nonce;
-        }
-        catch (LoomException exception)
-        {
-            throw IdempotentRetry.Unknown(exception);
-        }
     }
 }

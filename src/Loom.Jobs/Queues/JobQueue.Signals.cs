@@ -68,11 +68,8 @@ public sealed partial class JobQueue
         return SendAsync(SignalOf(id, signal, signalId) with { Start = Prepare(payload, options) }, cancellationToken);
     }
 
-    /// <summary>
-    /// Sends a signal to a job as part of a transaction. If <c>SignalAsync</c> would refuse the signal, the whole
-    /// commit fails with that error.
-    /// </summary>
-    public void Signal<T>(LoomTransaction transaction, string id, T signal, string? signalId = null)
+    /// <summary>Implements <see cref="LoomTransactionJobExtensions.Signal"/>.</summary>
+    internal void Signal<T>(LoomTransaction transaction, string id, T signal, string? signalId = null)
     {
         ArgumentNullException.ThrowIfNull(transaction);
         Sending sending = SignalOf(id, signal, signalId);

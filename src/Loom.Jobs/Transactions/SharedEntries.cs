@@ -59,7 +59,7 @@ internal sealed class SharedEntries(TransactionRunner run)
     /// Splits the result of a transaction that <see cref="Together"/> has made into the results of its
     /// <paramref name="count"/> parts.
     /// </summary>
-    public static IEnumerable<TransactionResult> Apart(TransactionResult whole, int count) =>
+    private static IEnumerable<TransactionResult> Apart(TransactionResult whole, int count) =>
         count <= Width
             ? whole.Results.Cast<TransactionResult>()
             : Apart(whole, (count + Width - 1) / Width).SelectMany(part => part.Results.Cast<TransactionResult>());

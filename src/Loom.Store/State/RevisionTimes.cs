@@ -204,23 +204,6 @@ internal sealed class RevisionTimes(IReadOnlyList<RevisionTime> stored)
     /// Returns how many of the oldest dated revisions meet a condition, by binary search. Once false, the condition
     /// must stay false.
     /// </summary>
-    private static int CountWhile(List<RevisionTime> marks, Func<RevisionTime, bool> holds)
-    {
-        int low = 0;
-        int high = marks.Count;
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            if (holds(marks[middle]))
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-            }
-        }
-
-        return low;
-    }
+    private static int CountWhile(List<RevisionTime> marks, Func<RevisionTime, bool> holds) =>
+        Bisection.First(0, marks.Count, (marks, holds), static (i, s) => !s.holds(s.marks[i]));
 }

@@ -50,9 +50,10 @@ internal sealed class EmbeddedClusterTests
         KeyValue? seen = await members[2].Store.GetAsync("colour"u8.ToArray(), ReadConsistency.Linearizable);
         Assert.That(seen?.Value.ToArray(), Is.EqualTo("red"u8.ToArray()));
 
-        string job = (
-            await new JobQueue(members[2].Store, "mail").EnqueueAsync("hello"u8.ToArray(), new() { Kind = "Send" })
-        ).Id;
+        string job = await new JobQueue(members[2].Store, "mail").EnqueueAsync(
+            "hello"u8.ToArray(),
+            new() { Kind = "Send" }
+        );
         Assert.That(await members[0].LoomAsync("jobs", "list"), Does.Contain(job));
 
         string file = Path.Combine(members[1].Folder, "backup");

@@ -159,10 +159,10 @@ internal sealed class CommitContractTests : ContractFixture
         await using LockHandle hold = await Store.LockAsync(Prefix + "lock");
         Revision written = await hold.Fenced.PutAsync(Prefix + "k", 1);
         JobQueue jobs = Store.Jobs(Prefix.TrimEnd('/'));
-        EnqueueResult job = await jobs.EnqueueAsync("hello", new() { Kind = "greeting" });
+        string job = await jobs.EnqueueAsync("hello", new() { Kind = "greeting" });
         StoreInfo info = await Store.GetInfoAsync();
 
-        Assert.That((await jobs.GetAsync(job.Id))!.GetPayload<string>(), Is.EqualTo("hello"));
+        Assert.That((await jobs.GetAsync(job))!.GetPayload<string>(), Is.EqualTo("hello"));
         Assert.That(info.Revision.Number, Is.GreaterThan(written.Number));
         Assert.That((info.Epoch, info.HasQuorum), Is.EqualTo((hold.FencingToken.Epoch, true)));
     }

@@ -194,10 +194,10 @@ internal sealed class LayerContractTests : ContractFixture
         await Store.CommitAsync(t =>
         {
             t.Put(Prefix + "sum", 0);
-            queue.Enqueue(t, new Order("ann", 1), new JobOptions { Id = "1" });
+            t.Enqueue(queue, new Order("ann", 1), new JobOptions { Id = "1" });
         });
-        Assert.That((await queue.EnqueueAsync(new Order("bob", 2), new JobOptions { Id = "2" })).WasAdded, Is.True);
-        Assert.That((await queue.EnqueueAsync(new Order("bob", 4), new JobOptions { Id = "2" })).WasAdded, Is.False);
+        Assert.That(await queue.TryEnqueueAsync(new Order("bob", 2), new JobOptions { Id = "2" }), Is.True);
+        Assert.That(await queue.TryEnqueueAsync(new Order("bob", 4), new JobOptions { Id = "2" }), Is.False);
 
         using IHost host = await StartHostAsync(
             (loom, builder) =>

@@ -202,7 +202,7 @@ internal sealed class CommitFunctionTests
             async _ => await store.TransactAsync(t => t.When(Conditions.Exists("a"))),
             async _ => await store.WatchAsync(KeyRange.All).GetAsyncEnumerator().DisposeAsync(),
             async t => await t.RangeAsync(new(KeyRange.All) { SortTarget = SortTarget.Mod }),
-            async t => await jobs.GetAsync(jobs.Enqueue(t, 1, JobTesting.Plain with { Id = "k", SkipIfExists = true })),
+            async t => await jobs.GetAsync(t.Enqueue(jobs, 1, JobTesting.Plain with { Id = "k", SkipIfExists = true })),
             _ => Task.FromResult(store.PutAsync("not awaited", 1, TimeSpan.FromHours(1))),
             _ => Task.FromResult(store.Map<int, int>("m").PutAsync(1, 1, TimeSpan.FromHours(1))),
             _ =>

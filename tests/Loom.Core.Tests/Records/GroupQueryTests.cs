@@ -44,7 +44,7 @@ internal sealed class GroupQueryTests : HotKeyFixture
 
                 t.Put("sold", sold + 1);
                 t.Insert(people.Map, id, new User(null, customer));
-                shipping.Enqueue(t, "2 apples", new JobOptions { Kind = "ship", Id = $"order-{id}" });
+                t.Enqueue(shipping, "2 apples", new JobOptions { Kind = "ship", Id = $"order-{id}" });
             });
     }
 

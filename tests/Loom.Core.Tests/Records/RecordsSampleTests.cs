@@ -246,7 +246,7 @@ internal sealed partial class RecordsSampleTests
 
             t.Put("stock/apple", stock with { Count = stock.Count - 2 });
             t.Insert(orders, id, new Order("ann", 3m));
-            shipping.Enqueue(t, "2 apples", new JobOptions { Kind = "ship", Id = $"order-{id}" });
+            t.Enqueue(shipping, "2 apples", new JobOptions { Kind = "ship", Id = $"order-{id}" });
         });
         // end
         Assert.That(store.Local().Get<Item>("stock/apple")!.Count, Is.EqualTo(8));

@@ -82,19 +82,19 @@ public sealed class JobTransactionTests
         {
             if (how == "enqueue")
             {
-                queue.Jobs.Enqueue(t, "", Of("main") with { Id = Id });
+                t.Enqueue(queue.Jobs, "", Of("main") with { Id = Id });
             }
 
-            queue.Jobs.Signal(t, Id, new Purchase(1));
-            queue.Jobs.Signal(t, Id, new Purchase(2));
+            t.Signal(queue.Jobs, Id, new Purchase(1));
+            t.Signal(queue.Jobs, Id, new Purchase(2));
             if (how is "cancel" or "replace")
             {
-                queue.Jobs.Cancel(t, Id);
+                t.Cancel(queue.Jobs, Id);
             }
 
             if (how == "replace")
             {
-                queue.Jobs.Enqueue(t, "", Of("next") with { Id = Id, ReplaceExisting = true });
+                t.Enqueue(queue.Jobs, "", Of("next") with { Id = Id, ReplaceExisting = true });
             }
         });
 

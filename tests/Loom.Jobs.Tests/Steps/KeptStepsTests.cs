@@ -41,7 +41,7 @@ public sealed class KeptStepsTests
         await queue.BeginAsync(new() { MaxAttempts = 1 });
         async Task ReplaceAsync() =>
             await queue.Test.Store.CommitAsync(t =>
-                queue.Jobs.Enqueue(t, 1, Of("next") with { Id = Id, ReplaceExisting = true })
+                t.Enqueue(queue.Jobs, 1, Of("next") with { Id = Id, ReplaceExisting = true })
             );
         Assert.That(
             await Assert.CatchAsync<LoomException>(ReplaceAsync),

@@ -47,7 +47,7 @@ internal sealed class PatternSampleTests
                     return false;
                 }
 
-                jobs.Signal(t, id, new NewAddress("Elm Street 4"));
+                t.Signal(jobs, id, new NewAddress("Elm Street 4"));
                 return true;
             });
             // end

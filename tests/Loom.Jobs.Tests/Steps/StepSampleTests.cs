@@ -31,7 +31,7 @@ internal sealed class StepSampleTests
             await store.CommitAsync(t =>
             {
                 t.Put("approvals/c7", "ann");
-                jobs.Signal(t, "c7", new Approval(By: "ann"));
+                t.Signal(jobs, "c7", new Approval(By: "ann"));
             });
             // end
         }

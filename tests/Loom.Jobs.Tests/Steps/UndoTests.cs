@@ -1,4 +1,5 @@
 using Loom.TestNodes;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
@@ -155,8 +156,12 @@ public sealed class UndoTests
             Is.EqualTo((JobState.Dead, JobState.Cancelled, "a, b, c, undo c"))
         );
         Assert.That(dead.Error, Does.StartWith("The undo of the step 'b' has failed").And.Contain("locked"));
+        await Assert.ThatAsync(
+            () => queue.Jobs.EnqueueAsync("x", Of("main") with { Id = Id, ReplaceExisting = true }),
+            ErrorCode.IsThrown(LoomErrorCode.JobAlreadyExists)
+        );
         Assert.That(
-            (await queue.Jobs.EnqueueAsync("x", Of("main") with { Id = Id, ReplaceExisting = true })).WasAdded,
+            await queue.Jobs.TryEnqueueAsync("x", Of("main") with { Id = Id, ReplaceExisting = true }),
             Is.False
         );
 

@@ -126,9 +126,9 @@ public sealed class WaitTests
             await queue.Test.Store.CommitAsync(t =>
             {
                 t.Put("approved", id);
-                queue.Jobs.Cancel(t, "old");
-                queue.Jobs.Signal(t, id, new Approval("ann"));
-                queue.Jobs.Signal(t, id, new Purchase(1));
+                t.Cancel(queue.Jobs, "old");
+                t.Signal(queue.Jobs, id, new Approval("ann"));
+                t.Signal(queue.Jobs, id, new Purchase(1));
             });
 
         await RefusedAsync(() => SendAsync("unknown"), "no such job");

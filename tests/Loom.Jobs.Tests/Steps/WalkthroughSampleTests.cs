@@ -74,9 +74,9 @@ internal sealed class WalkthroughSampleTests
         // sample: account-messages
         JobOptions inOrder = new() { OrderKey = "ann" };
         await jobs.EnqueueAsync(new Booking("ann", 500), inOrder);
-        EnqueueResult last = await jobs.EnqueueAsync(new Booking("ann", -200), inOrder);
+        string last = await jobs.EnqueueAsync(new Booking("ann", -200), inOrder);
 
-        await jobs.WaitForCompletionAsync(last.Id);
+        await jobs.WaitForCompletionAsync(last);
         Console.WriteLine($"balance: {await store.GetAsync<int>("balances/ann")}");
         // end
 

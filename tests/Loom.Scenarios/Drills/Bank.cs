@@ -64,7 +64,7 @@ internal sealed class Bank : IAsyncDisposable
             await t.UpdateAsync(balances, from, old => old - 7);
             await t.UpdateAsync(balances, to, old => old + 7);
             t.Insert(receipts, id, receipt);
-            store.Jobs("mail").Enqueue(t, receipt, new JobOptions { Id = receipt.Number });
+            t.Enqueue(store.Jobs("mail"), receipt, new JobOptions { Id = receipt.Number });
         });
         return receipt.Number;
     }

@@ -19,7 +19,7 @@ public sealed class LostValueTests
         await using Site site = await OneAsync();
         LoomClient client = await site.ConnectAsync();
         JobOptions bytes = new() { Kind = "bytes" };
-        string lost = (await new JobQueue(client, "work").EnqueueAsync(Encoding.ASCII.GetBytes(Marker), bytes)).Id;
+        string lost = await new JobQueue(client, "work").EnqueueAsync(Encoding.ASCII.GetBytes(Marker), bytes);
         _ = await new JobQueue(client, "work").EnqueueAsync("healthy"u8.ToArray(), bytes);
         _ = await People(client).PutAsync(1, new Person(Marker));
         await DamageAsync(site, client);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Loom.Scenarios.Typed;
+using Loom.Scenarios.Versions;
 using Loom.Store.Options;
 using Loom.TestSupport;
 
@@ -18,6 +19,11 @@ internal static class HolderProgram
 
     public static async Task<int> Main(string[] arguments)
     {
+        if (arguments is [GoldenFileTests.WriteCommand, string release])
+        {
+            return await GoldenFileTests.WriteAsync(release);
+        }
+
         if (arguments is [ApplicationProgram.Role, .. string[] settings])
         {
             return await ApplicationProgram.RunAsync(settings);

@@ -12,6 +12,7 @@ internal sealed class ApplicationProcess(string name, string[] settings) : Watch
     private readonly ConcurrentDictionary<string, long> newestCommits = [];
     private volatile bool isReady;
     private volatile bool leads;
+    private volatile string? stoppedRun;
 
     public string Name => name;
 
@@ -25,14 +26,21 @@ internal sealed class ApplicationProcess(string name, string[] settings) : Watch
 
     public ulong MemberId { get; private set; }
 
+    /// <summary>The folder of the build that its next start runs.</summary>
+    public string Build { get; set; } = AppContext.BaseDirectory;
+
+    /// <summary>The name of the last run whose callers have all ended since its last start.</summary>
+    public string? StoppedRun => stoppedRun;
+
     public void StartVersion(int version)
     {
         Version = version;
         isReady = false;
+        stoppedRun = null;
         Start(
             "dotnet",
             [
-                typeof(ApplicationProgram).Assembly.Location,
+                Path.Combine(Build, "Loom.Scenarios.dll"),
                 ApplicationProgram.Role,
                 "hostBuilder:reloadConfigOnChange=false",
                 "Kestrel:Endpoints:Web:Url=http://127.0.0.1:0",
@@ -58,6 +66,10 @@ internal sealed class ApplicationProcess(string name, string[] settings) : Watch
         {
             MemberId = ulong.Parse(id, CultureInfo.InvariantCulture);
             isReady = true;
+        }
+        else if (line?.Split(' ') is ["stopped", string run])
+        {
+            stoppedRun = run;
         }
         else
         {

@@ -1,3 +1,4 @@
+using Loom.Scenarios.Versions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -29,6 +30,7 @@ internal static class ApplicationProgram
             Task[] callers =
             [
                 .. plan.Open(store, version).Select(work => new Caller(work, plan.LeavesRoom).RunAsync(stop.Token)),
+                .. plan.HasWorkers ? [new OrderWorkflows(store).RunWorkerAsync(stop.Token)] : (Task[])[],
             ];
             await Task.WhenAny([.. callers, Task.Run(Console.In.ReadLine)]);
             await stop.CancelAsync();
@@ -36,6 +38,7 @@ internal static class ApplicationProgram
             await Console.Out.WriteLineAsync($"stopped {plan.Name}");
         }
 
+        await app.StopAsync();
         return 0;
     }
 

@@ -9,6 +9,9 @@ internal enum FaultKind
     Kill,
     Pause,
     Cut,
+
+    /// <summary>An orderly stop, as in a deployment. The process comes back as its <see cref="ApplicationProcess.Build"/>.</summary>
+    Restart,
 }
 
 /// <summary>One run of workloads on a <see cref="Fleet"/>: its faults, and the verdict on its calls.</summary>
@@ -37,7 +40,13 @@ internal sealed class FleetRun(Fleet fleet, RunPlan plan) : IAsyncDisposable
         ApplicationProcess[] others = [.. fleet.All.Except([victim])];
         switch (fault)
         {
-            case FaultKind.Kill:
+            case FaultKind.Kill or FaultKind.Restart:
+                if (fault == FaultKind.Restart)
+                {
+                    victim.CloseInput();
+                    Assert.That(await victim.WaitForExitAsync(), Is.Zero, () => victim.Tail());
+                }
+
                 victim.Kill();
                 await UntilEachWritesAsync(others);
                 victim.StartVersion(victim.Version == 1 ? 2 : 1);
@@ -83,7 +92,7 @@ internal sealed class FleetRun(Fleet fleet, RunPlan plan) : IAsyncDisposable
             ended = Stopwatch.GetTimestamp();
             Array.ForEach(fleet.All, process => process.Say("stop"));
             await fleet.UntilAsync(
-                () => fleet.All.All(process => process.Lines.Contains($"stopped {plan.Name}")),
+                () => fleet.All.All(process => process.StoppedRun == plan.Name),
                 "all calls have ended"
             );
         }

@@ -22,6 +22,9 @@ internal sealed record RunPlan(string Name, string[] Workloads, Anomaly Seeded =
     /// </summary>
     public bool LeavesRoom { get; init; }
 
+    /// <summary>Whether each application also runs a worker for workflows.</summary>
+    public bool HasWorkers { get; init; }
+
     public static string[] AllWorkloads => [.. Known.Keys];
 
     public static RunPlan Parse(string line) => JsonSerializer.Deserialize<RunPlan>(line)!;

@@ -40,7 +40,7 @@ public sealed class TypedFaultTests
         await run.StartAsync();
         for (int round = 0; round < TestRun.Rounds; round++)
         {
-            foreach (FaultKind fault in Enum.GetValues<FaultKind>())
+            foreach (FaultKind fault in (FaultKind[])[FaultKind.Kill, FaultKind.Pause, FaultKind.Cut])
             {
                 await indexes.RollBackAsync();
                 await run.StrikeAsync(fault, await VoterAsync(leads: true));

@@ -22,7 +22,7 @@ internal sealed class DemoJobAuditTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         JobQueue jobs = new(store, DemoWorker.Queue);
-        string id = (await jobs.EnqueueAsync("t", new() { Kind = DemoWorker.Kind })).Id;
+        string id = await jobs.EnqueueAsync("t", new() { Kind = DemoWorker.Kind });
         await using (new RunningWorker(jobs, (_, _) => Task.CompletedTask))
         {
             await RunningWorker.UntilAsync(jobs, id, job => job.State == JobState.Done);
@@ -57,7 +57,7 @@ internal sealed class DemoJobAuditTests
             // The worker may get a new lease before the other one takes over. Then a further job is tried.
             async Task<JobAuditResult> LoseLeaseAsync()
             {
-                string id = (await jobs.EnqueueAsync("c"u8.ToArray(), new() { Kind = DemoWorker.Kind })).Id;
+                string id = await jobs.EnqueueAsync("c"u8.ToArray(), new() { Kind = DemoWorker.Kind });
                 await Wait.UntilAsync(() => jobs.ListStepsAsync(id), steps => steps.Count > 0);
                 StoredJob job = (await jobs.Reads.JobAsync(id, [], default)).Job!;
                 await store.Leases.RevokeAsync(store.Get(jobs.Keys.WorkerKey(job.Record.WorkerId))!.Lease);

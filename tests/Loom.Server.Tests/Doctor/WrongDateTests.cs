@@ -37,7 +37,7 @@ internal sealed class WrongDateTests
             schedules = ClientOf(cluster["south"], days),
             works = ClientOf(cluster["south"], days);
         await new JobQueue(enqueues, "q").EnqueueAsync("a", later with { Id = "enqueued" });
-        await commits.CommitAsync(t => new JobQueue(commits, "q").Enqueue(t, "b", later with { Id = "committed" }));
+        await commits.CommitAsync(t => t.Enqueue(new JobQueue(commits, "q"), "b", later with { Id = "committed" }));
         JobSchedule schedule = await new JobQueue(schedules, "q").ScheduleAsync(
             "s",
             "* * * * * *",

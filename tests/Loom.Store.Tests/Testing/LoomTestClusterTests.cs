@@ -78,7 +78,7 @@ internal sealed class LoomTestClusterTests
     {
         await using LoomTestCluster cluster = new();
         JobQueue jobs = new(cluster["west"], "mail");
-        string id = (await jobs.EnqueuePlainAsync("letter"u8.ToArray())).Id;
+        string id = await jobs.EnqueuePlainAsync("letter"u8.ToArray());
         await using ManualWorker east = new JobQueue(cluster["east"], "mail").OpenManualWorker();
         JobContext first = await east.NextAsync();
         await using ManualWorker west = jobs.OpenManualWorker();

@@ -103,7 +103,7 @@ function open(title, fixed, fields, describe = plan) {
     } catch (error) {
       patch(
         outcome,
-        note("bad", error.message, !error.status && " The change may have taken place. Look before you repeat it."),
+        note("bad", error.message, !error.status && " The change may have been applied, or may still be. Repeat it only if it is safe to apply twice."),
       );
       inputs.disabled = false;
     }

@@ -1,0 +1,99 @@
+using System.IO.Compression;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios.Versions;
+
+/// <summary>This build opens the files of each release, and speaks its messages. README.md says what to do if not.</summary>
+[Category(Tier.Slow)]
+internal sealed class GoldenFileTests
+{
+    public const string WriteCommand = "write-golden";
+
+    private const string Advice = "A released version depends on this. See tests/Loom.Scenarios/Versions/README.md.";
+
+    private static string Folder => Path.Combine(TestRun.Repository, "tests", "Loom.Scenarios", "Versions", "Golden");
+
+    private static IEnumerable<string> Releases => new DirectoryInfo(Folder).GetDirectories().Select(one => one.Name);
+
+    [Test]
+    public async Task The_application_goes_on_from_the_files_of_a_release(
+        [ValueSource(nameof(Releases))] string release,
+        [Values("data", "archive", "single.backup")] string source
+    )
+    {
+        using ClusterLayout place = ClusterLayout.OfVoters(1);
+        await ZipFile.ExtractToDirectoryAsync(Path.Combine(Folder, release, "files.zip"), place.Root);
+        LoomOptions options = GoldenShop.OptionsIn(place.Root, source == "data" ? source : "restored");
+        if (source != "data")
+        {
+            options.BackupDirectory = place.DirectoryOf("new-archive");
+            await LoomBackup.RestoreAsync(Path.Combine(place.Root, source), options);
+        }
+
+        await using (LoomStore store = await LoomStore.OpenAsync(options))
+        {
+            await store.Maintenance.ResumeAfterRestoreAsync();
+            await GoldenShop.ContinueAsync(store);
+        }
+
+        // The directory and the archive now have parts of both builds.
+        await using LoomStore again = await LoomStore.OpenAsync(options);
+        Revision last = await again.PutAsync("last", 1);
+        DateTimeOffset written = DateTimeOffset.UtcNow;
+        await Wait.UntilAsync(() => again.Replica.Archive is { From: not null } archive && archive.Until > written);
+        LoomBackupReport restored = await LoomBackup.TestRestoreAsync(
+            options.BackupDirectory,
+            LoomBackupKeys.Load(options.BackupKeyFile)
+        );
+        Assert.That(restored.Revision, Is.GreaterThanOrEqualTo(last));
+        Assert.That(await again.GetAsync<long>("visits"), Is.EqualTo(42));
+    }
+
+    [TestCaseSource(nameof(Releases))]
+    public void Messages_between_members_keep_their_bytes(string release) =>
+        Assert.That(LinesOf(release, "peer-messages.txt").Except(GoldenPeerMessages.Lines()), Is.Empty, Advice);
+
+    [TestCaseSource(nameof(Releases))]
+    public async Task A_client_of_a_release_gets_the_responses_that_it_knows(string release)
+    {
+        Assert.That(LinesOf(release, "client-schema.txt").Except(GoldenClientMessages.Schema()), Is.Empty, Advice);
+        string[] calls = LinesOf(release, "client-calls.txt");
+        Assert.That(await GoldenClientMessages.ReplayAsync(calls), Is.EqualTo(calls), Advice);
+    }
+
+    [Test]
+    public async Task The_next_release_can_write_its_files_once()
+    {
+        using ClusterLayout place = ClusterLayout.OfVoters(1);
+        string release = place.DirectoryOf("next");
+
+        Assert.That(await WriteAsync(release), Is.Zero);
+        await The_application_goes_on_from_the_files_of_a_release(release, "data");
+        Assert.That(await WriteAsync(release), Is.EqualTo(1));
+    }
+
+    /// <summary>Writes the files of a release, given as its version or as an absolute path. Returns an exit code.</summary>
+    internal static async Task<int> WriteAsync(string release)
+    {
+        string folder = Path.Combine(Folder, release);
+        if (Directory.Exists(folder))
+        {
+            Console.WriteLine($"{folder} exists, and was not changed. Delete it only if that version is not released.");
+            return 1;
+        }
+
+        Directory.CreateDirectory(folder);
+        await GoldenShop.WriteAsync(Path.Combine(folder, "files.zip"));
+        await File.WriteAllLinesAsync(Path.Combine(folder, "peer-messages.txt"), GoldenPeerMessages.Lines());
+        await File.WriteAllLinesAsync(Path.Combine(folder, "client-schema.txt"), GoldenClientMessages.Schema());
+        await File.WriteAllLinesAsync(
+            Path.Combine(folder, "client-calls.txt"),
+            await GoldenClientMessages.ReplayAsync(GoldenClientMessages.Requests())
+        );
+        return 0;
+    }
+
+    private static string[] LinesOf(string release, string file) =>
+        File.ReadAllLines(Path.Combine(Folder, release, file));
+}
