@@ -162,7 +162,7 @@ internal sealed class JobFaultTests
         }
 
         private static Task<string> EnqueueAsync(ILoomReplica store, string id) =>
-            new JobQueue(store, "q").EnqueuePlainAsync(OptionsOf(id));
+            new JobQueue(store, "q").EnqueuePlainAsync(OptionsOf(id) with { SkipIfExists = true });
 
         private static JobOptions OptionsOf(string id) => new() { Id = id, MaxAttempts = int.MaxValue };
 

@@ -62,8 +62,8 @@ internal sealed class JobKeyReuseTests
         };
         return random.Next(12) switch
         {
-            0 or 1 or 2 => jobs.EnqueueAsync(new Plan(random.Next(8), ""), own),
-            3 => jobs.EnqueueAsync(new Plan(random.Next(8), new string('x', 600)), own),
+            0 or 1 or 2 => jobs.TryEnqueueAsync(new Plan(random.Next(8), ""), own),
+            3 => jobs.TryEnqueueAsync(new Plan(random.Next(8), new string('x', 600)), own),
             4 => jobs.CancelAsync(any),
             5 => jobs.RetryAsync(any),
             6 => jobs.RemoveAsync(any),

@@ -129,7 +129,38 @@ internal sealed class JobKeyTests
         await BringToAsync(state, queue.Jobs, worker);
 
         Assert.That(await queue.Jobs.TryEnqueueAsync(1, Keyed), Is.False);
-        Assert.That((await queue.Jobs.EnqueueManyAsync([1], _ => Keyed)).Single(), Is.EqualTo(Keyed.Id));
+        Assert.That(
+            (await queue.Jobs.EnqueueManyAsync([1], _ => Keyed with { SkipIfExists = true })).Single(),
+            Is.EqualTo(Keyed.Id)
+        );
+
+        // No kind of enqueue drops a job in silence.
+        int[] many = [.. Enumerable.Range(0, 2000)];
+        await Assert.ThatAsync(
+            () => queue.Jobs.EnqueueAsync(2, Keyed),
+            ErrorCode.IsThrown(LoomErrorCode.JobAlreadyExists)
+        );
+        await Assert.ThatAsync(
+            () => queue.Jobs.EnqueueManyAsync(many, i => i == 1500 ? Keyed : Keyed with { Id = $"n{i}" }),
+            ErrorCode.IsThrown(LoomErrorCode.JobAlreadyExists)
+        );
+        await Assert.ThatAsync(
+            () => queue.Jobs.EnqueueManyAsync([1, 2], _ => Keyed with { Id = "n0" }),
+            ErrorCode.IsThrown(LoomErrorCode.JobAlreadyExists)
+        );
+        await Assert.ThatAsync(() => queue.Jobs.TryEnqueueAsync(1, Keyed with { Id = null }), Throws.ArgumentException);
+        Assert.That(await queue.Jobs.GetAsync("n0"), Is.Null);
+        await queue.Jobs.EnqueueManyAsync([1, 2], _ =>
+            Keyed with
+            {
+                Id = "n0",
+                SkipIfExists = true,
+                Delay = TimeSpan.FromDays(1),
+            }
+        );
+        Assert.That((await queue.Jobs.GetAsync("n0"))!.GetPayload<int>(), Is.EqualTo(1));
+        Assert.That(await queue.Jobs.EnqueueAsync(2, Keyed with { SkipIfExists = true }), Is.EqualTo(Keyed.Id));
+
         await worker.NothingIsDueAsync(queue.Jobs);
         Assert.That((await queue.Jobs.InfoAsync("doc")).State, Is.EqualTo(state));
     }

@@ -17,7 +17,6 @@ public sealed class StuckJobTests
     {
         await using StepQueue queue = new(_ => throw new FormatException("a bug"));
         await queue.BeginAsync();
-        await queue.EnqueueAsync();
         JobFilter parked = new() { State = JobState.Parked, ErrorContains = "a bug" };
 
         Assert.That(await queue.Jobs.GetStatusAsync(), Is.EqualTo(new JobQueueStatus { Parked = 1 }));

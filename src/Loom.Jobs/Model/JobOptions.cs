@@ -20,7 +20,7 @@ public sealed record JobOptions
 
     /// <summary>
     /// The id of the job, which prevents duplicates: 1 to 512 characters. An id is taken as long as the queue keeps its
-    /// job, also after the job has ended. So you can safely repeat an enqueue whose outcome is unknown. By default Loom
+    /// job, also after the job has ended. So a repeated enqueue adds no second job. By default Loom
     /// generates an id.
     /// </summary>
     public string? Id { get; init; }
@@ -33,8 +33,8 @@ public sealed record JobOptions
     public bool ReplaceExisting { get; init; }
 
     /// <summary>
-    /// Whether a transaction commits without this job if a job with the same <see cref="Id"/> exists. By default the
-    /// commit fails with JobAlreadyExists. <c>EnqueueAsync</c> always skips such a job.
+    /// Whether an enqueue succeeds without this job if a job with the same <see cref="Id"/> exists. Set it where the
+    /// enqueue may be repeated. By default the call or its transaction fails with JobAlreadyExists.
     /// </summary>
     public bool SkipIfExists { get; init; }
 

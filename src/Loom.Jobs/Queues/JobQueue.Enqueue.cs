@@ -29,16 +29,16 @@ public sealed partial class JobQueue
     }
 
     /// <summary>
-    /// Enqueues one job. If a job with the same <see cref="JobOptions.Id"/> exists, the call changes nothing, so it is
-    /// safe to repeat.
+    /// Enqueues one job. To make the call safe to repeat, set <see cref="JobOptions.Id"/> and
+    /// <see cref="JobOptions.SkipIfExists"/>.
     /// </summary>
     /// <param name="payload">The value that the handler gets. Its type gives the kind of the job.</param>
     /// <param name="options">The id, start time, attempts and limits of the job.</param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
-    /// <returns>The id of the job. To learn whether that id was taken, call <see cref="TryEnqueueAsync"/> instead.</returns>
+    /// <returns>The id of the job.</returns>
     /// <exception cref="LoomException">
     /// NoSpace: the data has reached four fifths of the quota. Workers still finish jobs.
-    /// JobAlreadyExists: the job that it should replace has steps to undo first.
+    /// JobAlreadyExists: the id is taken, also by a job that has ended. Nothing was written.
     /// </exception>
     /// <example>
     /// <code>
@@ -54,13 +54,9 @@ public sealed partial class JobQueue
     )
     {
         (string id, bool wasAdded) = await AddOrReplaceAsync(payload, options, cancellationToken).ConfigureAwait(false);
-        return wasAdded || options is not { ReplaceExisting: true }
+        return wasAdded || options is { SkipIfExists: true }
             ? id
-            : throw new LoomException(
-                LoomErrorCode.JobAlreadyExists,
-                $"The job {id} in the queue {Name} has steps to undo, so it cannot be replaced yet. Nothing was written. Try again when they are undone.",
-                WriteOutcome.NotApplied
-            );
+            : throw JobErrors.IdTaken(Name, id, options!.ReplaceExisting);
     }
 
     /// <summary>
@@ -71,7 +67,15 @@ public sealed partial class JobQueue
         T payload,
         JobOptions options,
         CancellationToken cancellationToken = default
-    ) => (await AddOrReplaceAsync(payload, options, cancellationToken).ConfigureAwait(false)).WasAdded;
+    )
+    {
+        if (options?.Id is null)
+        {
+            throw new ArgumentException("The options need an Id. Nothing was written.", nameof(options));
+        }
+
+        return (await AddOrReplaceAsync(payload, options, cancellationToken).ConfigureAwait(false)).WasAdded;
+    }
 
     private async ValueTask<(string Id, bool WasAdded)> AddOrReplaceAsync<T>(
         T payload,
@@ -99,8 +103,7 @@ public sealed partial class JobQueue
         EnqueueAsync(payload, options: null, cancellationToken);
 
     /// <summary>
-    /// Enqueues many jobs in one transaction. Jobs whose ids exist already are skipped, and the others are added all
-    /// together or not at all.
+    /// Enqueues many jobs in one transaction. They are added all together or not at all.
     /// </summary>
     /// <param name="payloads">One payload for each job. With the default limits, about 5,000 small ones fit.</param>
     /// <param name="options">
@@ -110,6 +113,7 @@ public sealed partial class JobQueue
     /// <returns>For each payload in order, the id of its job.</returns>
     /// <exception cref="LoomException">
     /// RequestTooLarge or TooManyOperations: nothing was enqueued. Make several calls.
+    /// JobAlreadyExists: the id of a job without <see cref="JobOptions.SkipIfExists"/> is taken. Nothing was enqueued.
     /// </exception>
     public async Task<IReadOnlyList<string>> EnqueueManyAsync<T>(
         IEnumerable<T> payloads,
@@ -135,10 +139,13 @@ public sealed partial class JobQueue
         NewJob[] all = Array.ConvertAll(asked, job => Prepare(job.Payload, job.Options));
         try
         {
-            Transaction whole = SharedEntries.Together(Array.ConvertAll(all, job => JobWrites.AddIfFree(Keys, job)));
-            if (all.Length > 0)
+            Transaction whole = AddAll(all, place => asked[place].Options is { Id: not null, SkipIfExists: false });
+            if (all.Length > 0 && !(await run(whole, cancellationToken).ConfigureAwait(false)).Succeeded)
             {
-                await run(whole, cancellationToken).ConfigureAwait(false);
+                throw new LoomException(
+                    LoomErrorCode.JobAlreadyExists,
+                    $"The queue {Name} has a job with one of these ids. None was enqueued. Use other ids, or set JobOptions.SkipIfExists."
+                );
             }
 
             return Array.ConvertAll(all, job => job.Id);
@@ -204,6 +211,43 @@ public sealed partial class JobQueue
         (options?.Delay > TimeSpan.Zero || options?.RunAt is not null || options?.Deadline is not null)
         && store is not null
         && !StoreTime.IsAgreed(time);
+
+    /// <summary>Returns one transaction that adds jobs. It fails as a whole if an id that must be free is taken.</summary>
+    private Transaction AddAll(NewJob[] jobs, Func<int, bool> mustBeFree)
+    {
+        List<Compare> conditions = [];
+        List<Transaction> parts = [];
+        HashSet<string> ids = [];
+        foreach ((int place, NewJob job) in jobs.Index())
+        {
+            if (!ids.Add(job.Id))
+            {
+                if (mustBeFree(place))
+                {
+                    throw new LoomException(
+                        LoomErrorCode.JobAlreadyExists,
+                        $"Two of these jobs have the id {job.Id}. None was enqueued. To keep the first, set JobOptions.SkipIfExists."
+                    );
+                }
+
+                continue;
+            }
+
+            Transaction add = JobWrites.AddIfFree(Keys, job);
+            if (mustBeFree(place))
+            {
+                conditions.AddRange(add.Compares);
+                add = add with { Compares = [] };
+            }
+
+            parts.Add(add);
+        }
+
+        return SharedEntries.Together(parts) with
+        {
+            Compares = conditions,
+        };
+    }
 
     private List<Operation> AddOf(NewJob job, StoredJob? old) => JobWrites.Add(Keys, job, old, job.Record.CreatedAt);
 

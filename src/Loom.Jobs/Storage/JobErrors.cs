@@ -10,11 +10,13 @@ internal static class JobErrors
         new(
             LoomErrorCode.JobAlreadyExists,
             $"The queue {queue} has a job {job.Id}, whose state is {job.State}. Nothing of this transaction was applied. "
-                + (
-                    job.Record.AwaitsUndo
-                        ? "Its steps are not undone. Retry or remove that job first."
-                        : "Use another id, or set JobOptions.ReplaceExisting or JobOptions.SkipIfExists."
-                )
+                + AdviceForTakenId(job.Record.AwaitsUndo)
+        );
+
+    public static LoomException IdTaken(string queue, string id, bool awaitsUndo) =>
+        new(
+            LoomErrorCode.JobAlreadyExists,
+            $"The queue {queue} has a job {id}, which may have ended. Nothing was written. {AdviceForTakenId(awaitsUndo)}"
         );
 
     public static LoomException SignalRefused(string queue, string id, string name, string why) =>
@@ -28,4 +30,9 @@ internal static class JobErrors
             LoomErrorCode.Overloaded,
             $"{what} changed {tries} times between a read and the write. Outcome of this write: not applied. Try again."
         );
+
+    private static string AdviceForTakenId(bool awaitsUndo) =>
+        awaitsUndo
+            ? "Its steps are not undone. Retry or remove that job first."
+            : "Use another id, or set JobOptions.ReplaceExisting or JobOptions.SkipIfExists.";
 }
