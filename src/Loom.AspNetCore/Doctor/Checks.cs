@@ -127,7 +127,7 @@ internal static class Checks
         "data-differs",
         "The data of the members differs",
         "A member's data differs from that of the others. If a majority agrees, the member replaces its data by itself. Otherwise all writes stop.",
-        "Check the member's memory and disk. If writes are refused, follow: loom explain LOOM1024."
+        "During an upgrade, roll it back. Otherwise check the member's memory and disk. If writes are refused, follow: loom explain LOOM1024."
     );
 
     public static readonly Check FilesDeleted = Add(
@@ -421,7 +421,7 @@ internal static class Checks
         "versions-differ",
         "The members run different versions",
         "This is safe during an upgrade. New features stay off until you raise the feature level.",
-        "Finish the upgrade, one member at a time."
+        "If loom events shows that a member's data has differed, roll the upgrade back. Otherwise finish it, one member at a time."
     );
 
     public static readonly Check LevelCanRise = Add(

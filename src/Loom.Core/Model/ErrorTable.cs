@@ -150,7 +150,7 @@ internal static class ErrorTable
             LoomErrorCode.CorruptAlarm,
             "corrupt cluster",
             "The alarm CORRUPT is active: the members' data differs, and no majority agrees. Every write is refused. Reads still work.",
-            "Compare the members with: loom doctor --hashes. One at a time, move the data directory of a wrong member aside, and start it again. Then: loom alarm disarm."
+            "Compare the members with: loom doctor --hashes. One at a time, move the data directory of a wrong member aside, and start it again. Then: loom alarm disarm. If no two members agree, keep one of them, as in docs/operate/lost-majority.md."
         ),
         new(
             LoomErrorCode.TargetExists,

@@ -112,7 +112,12 @@ internal sealed class Divergence(MemberId self)
             {
                 verdict = found;
                 FoundAt = rounds[i].Index;
-                OtherVersion = rounds[i].VersionOfOpponents(self) ?? OtherVersion;
+                OtherVersion = rounds[i].VersionOfOpponents(self);
+                if (AgreedAt == FoundAt)
+                {
+                    // A member has replayed these entries with another result since, so that agreement no longer counts.
+                    AgreedAt--;
+                }
             }
 
             if (settled)

@@ -47,7 +47,7 @@ internal sealed class StateExchange(ReplicaOptions options, List<Message> contro
     /// </summary>
     public string? VersionConflict =>
         (IsQuarantined || StatesDifferAt > 0) && divergence.OtherVersion is { } other
-            ? $"This member runs Loom {options.Version}, and those that disagree run {other}. These versions probably apply an entry differently, so one may have acknowledged a write that the other has refused. Roll the upgraded members back first, and report the bug."
+            ? $"This member runs Loom {options.Version}, and those that disagree run {other}. Roll the upgraded members back. If writes stay stopped, those are the wrong members. One version may have acknowledged a write that the other has refused."
             : null;
 
     /// <summary>The time at which <see cref="Compare"/> and <see cref="ReportIfIdle"/> must be called at the latest, in ns.</summary>

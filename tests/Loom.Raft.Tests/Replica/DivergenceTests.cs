@@ -122,4 +122,17 @@ public sealed class DivergenceTests
         Assert.That(seen.Validate(0, [A, B, C, D, new(5)]), Is.EqualTo(DivergenceVerdict.None));
         Assert.That(seen.Deadline, Is.EqualTo(long.MaxValue));
     }
+
+    [Test]
+    public void A_replay_with_another_result_ends_the_agreement_at_its_index()
+    {
+        Divergence seen = new(A);
+        Array.ForEach(Three, member => seen.Add(0, member, 64, 7));
+        seen.Validate(0, Three);
+        seen.Add(0, A, 64, 7);
+        seen.Add(0, B, 64, 5);
+
+        Assert.That(seen.Validate(Divergence.Timeout, Three), Is.EqualTo(DivergenceVerdict.Undecided));
+        Assert.That(seen.AgreedAt, Is.LessThan(64));
+    }
 }

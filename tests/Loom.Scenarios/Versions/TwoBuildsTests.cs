@@ -26,10 +26,9 @@ internal sealed class TwoBuildsTests
         await using Fleet fleet = new();
         Array.ForEach(fleet.All, process => process.Build = EarlierBuild);
         await fleet.StartAsync();
-        await using FleetRun run = new(
-            fleet,
-            new RunPlan("upgrade", RunPlan.AllWorkloads) { LeavesRoom = true, HasWorkers = true }
-        );
+        RunPlan plan = new("upgrade", RunPlan.AllWorkloads) { LeavesRoom = true, HasWorkers = true };
+        await new IndexOperator(fleet.Witness, plan.MapOf(nameof(SignUps))).PrepareAsync();
+        await using FleetRun run = new(fleet, plan);
         await run.StartAsync();
 
         // Both rolls start with the voters. So an old client and observer meet new members, and then the reverse.

@@ -16,6 +16,7 @@ internal static class HashComparison
 
         // Compare at the newest revision that all members have applied.
         long revision = survey.Responses.Select(own => own.Revision).Where(own => own > 0).DefaultIfEmpty().Min();
+        Dictionary<ulong, string> disputes = Disputes(survey.Responses);
         List<HashOutput> hashes = [];
         foreach (StatusRow row in survey.Rows)
         {
@@ -23,7 +24,10 @@ internal static class HashComparison
                 row.Member.Id == asked
                     ? [session.Client.LastEndpoint!]
                     : row.Member.ClientUrls.Where(session.Client.MayFollow);
-            hashes.Add(await AskAsync(session, row.Member, urls, revision));
+            HashOutput hash = await AskAsync(session, row.Member, urls, revision);
+            hashes.Add(
+                disputes.TryGetValue(row.Member.Id, out string? dispute) ? hash with { Problem = dispute } : hash
+            );
         }
 
         session.Data.Records(
@@ -31,15 +35,28 @@ internal static class HashComparison
             hash => hash,
             "members",
             ["MEMBER", "REVISION", "COMPACTED", "HASH"],
-            hash => [hash.Member, $"{hash.Revision}", $"{hash.CompactedRevision}", hash.Hash ?? hash.Problem!]
+            hash => [hash.Member, $"{hash.Revision}", $"{hash.CompactedRevision}", hash.Problem ?? hash.Hash!]
         );
 
         // A hash covers the history, so only members with the same compacted revision can be compared.
         ILookup<long?, string?> alike = hashes.ToLookup(hash => hash.CompactedRevision, hash => hash.Hash);
-        return alike.Any(same => same.Distinct().Count() > 1) ? ExitCode.Unhealthy
+        return disputes.Count > 0 || alike.Any(same => same.Distinct().Count() > 1) ? ExitCode.Unhealthy
             : alike.Count > 1 || alike.Contains(null) ? ExitCode.Warning
             : ExitCode.Ok;
     }
+
+    /// <summary>
+    /// Describes, by id, the members that have applied the same entries with different results. The hashes at a common
+    /// revision miss that if one member has applied the last write, and another has refused it.
+    /// </summary>
+    internal static Dictionary<ulong, string> Disputes(IEnumerable<MemberReport> reports) =>
+        reports
+            .Where(own => own is { AppliedIndex: > 0, IsObserver: false })
+            .DistinctBy(own => own.MemberId)
+            .GroupBy(own => (own.ClusterId, own.AppliedIndex))
+            .Where(same => same.DistinctBy(own => own.ApplyHash).Count() > 1)
+            .SelectMany(same => same)
+            .ToDictionary(own => own.MemberId, own => $"disputed: {own.ApplyHash} at revision {own.Revision}");
 
     private static async Task<HashOutput> AskAsync(
         CommandSession session,
