@@ -100,8 +100,8 @@ internal sealed class SeededFaultsTests
         await cluster.SeedAsync(() => File.Copy(tls["east.key"], tls["server.key"], true), "certificate-unusable west");
         Issue("south", TimeSpan.FromDays(1));
 
-        // 176 MiB leave less than 128 MiB beside the records, whatever the process uses at the moment.
-        Dictionary<string, string> environment = new(WrongDate.By("+90s")) { ["DOTNET_GCHeapHardLimit"] = "B000000" };
+        // 140 MiB leave less than 128 MiB beside the 16 MiB of records, whatever the process uses at the moment.
+        Dictionary<string, string> environment = new(WrongDate.By("+90s")) { ["DOTNET_GCHeapHardLimit"] = "8C00000" };
         await cluster.SeedAsync(
             () =>
             {
