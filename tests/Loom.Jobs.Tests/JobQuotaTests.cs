@@ -123,10 +123,9 @@ internal sealed class JobQuotaTests
         Assert.That(queue.Test.Store.Local().Status.Alarms, Is.Empty);
     }
 
-    /// <summary>Through a client, eight days of renewals would be half a million real calls.</summary>
     [Test]
     [Category(Tier.Slow)]
-    [Needs(Need.Memory | Need.Replica)]
+    [Needs(Need.Memory | Need.TestStore)]
     public async Task A_handler_that_runs_for_days_does_not_fill_a_test_store()
     {
         await using StepQueue queue = new();

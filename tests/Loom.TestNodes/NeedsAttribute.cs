@@ -17,6 +17,9 @@ internal enum Need
 
     /// <summary>It opens a store by itself, for example to make its node fail, or it uses none. It runs once.</summary>
     OwnStore = 4,
+
+    /// <summary>It tests the test store itself, and runs on no other.</summary>
+    TestStore = 8,
 }
 
 /// <summary>Says why a test, or each test of a class, cannot run on each kind of store.</summary>

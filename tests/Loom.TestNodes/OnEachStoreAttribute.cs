@@ -99,6 +99,7 @@ internal sealed class OnEachStoreAttribute : NUnitAttribute, IFixtureBuilder2
         !needs.HasFlag(Need.OwnStore)
         && role switch
         {
+            _ when needs.HasFlag(Need.TestStore) => role == StoreRole.TestStore,
             StoreRole.Observer => !needs.HasFlag(Need.Memory),
             StoreRole.Client => !needs.HasFlag(Need.Replica),
             StoreRole.ClientOfObserver => needs == Need.None,
