@@ -12,7 +12,12 @@ internal sealed partial class TransactionReads
 
     // Completes when the code that awaits those writes has also run, up to its next await.
     private Task resumed = Task.CompletedTask;
-    private OpenReads? open;
+
+    // It is null until a call has to wait, which none does on a local store.
+    private volatile OpenReads? open;
+
+    // The thread that runs the function, until the function returns or has to await for the first time.
+    private Thread? starter;
     private IdentityMap? objects;
 
     /// <summary>The objects that the function has read and put. Use it under <see cref="Gate"/>.</summary>
@@ -37,14 +42,37 @@ internal sealed partial class TransactionReads
         return error;
     }
 
+    /// <summary>Holds the responses to reads back until <see cref="EndFirstTurn"/>. Call it before the function.</summary>
+    public void BeginFirstTurn() => starter = Thread.CurrentThread;
+
+    /// <summary>Notes that the function has returned or has reached its first await, so that responses may arrive.</summary>
+    public void EndFirstTurn()
+    {
+        lock (Gate)
+        {
+            starter = null;
+            open?.EndTurn();
+        }
+    }
+
     /// <summary>
     /// Waits for the transaction's writes that are still reading what they replace, and then allows no further read or
     /// write. It throws if a write has failed, a read is still under way, or an object was changed and not put.
     /// </summary>
     public async ValueTask FinishAsync()
     {
-        while (TryEnd() is { } writing)
+        while (true)
         {
+            if (open is { } turns)
+            {
+                await turns.TakeTurnAsync();
+            }
+
+            if (TryEnd() is not { } writing)
+            {
+                break;
+            }
+
             await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -134,23 +162,34 @@ internal sealed partial class TransactionReads
     /// Passes the result of a write on, which runs the code that awaits it. The commit waits for this too, because in a
     /// helper that was not awaited, that code may make the second half of the writes.
     /// </summary>
-    private static async Task ResumeAsync<T>(Task<T> write, TaskCompletionSource<T> result)
+    private async Task ResumeAsync<T>(Task<T> write, TaskCompletionSource<T> result)
     {
-        await ((Task)write).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!write.IsCompleted)
+        {
+            OpenReads turns = Open();
+            await ((Task)write).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await turns.TakeTurnAsync();
+        }
+
         result.SetFromTask(write);
 
         // The commit throws this error, so it is observed even if the function does not await the write.
         _ = result.Task.Exception;
     }
 
-    private OpenReads BeginWait()
+    private OpenReads Open()
     {
         lock (Gate)
         {
-            open ??= new OpenReads();
-            open.Begin();
-            return open;
+            return open ??= new OpenReads(starter);
         }
+    }
+
+    private OpenReads BeginWait()
+    {
+        OpenReads waiting = Open();
+        waiting.Begin();
+        return waiting;
     }
 
     private async ValueTask<T> AwaitOpenAsync<T>(ValueTask<T> read)

@@ -8,54 +8,79 @@ namespace Loom.Core.Transactions;
 /// <c>await</c> is missing (rule X2). Safe from any thread.
 /// </summary>
 /// <remarks>
-/// A count alone would not do. If the responses to two reads arrive together, the function could return on one thread
-/// while the code behind the other read has not made its put yet. So reads that overlap return one at a time, each when
-/// the code behind the previous one has reached its next <c>await</c>.
+/// A count alone would not do. The function could return on one thread, while on another the code behind a read has
+/// not made its put yet. So the parts of a run take turns: the start of the function, the code behind each response,
+/// and the check before the commit. Each begins when the previous one has reached its next <c>await</c>.
 /// </remarks>
+/// <param name="starter">The thread that has the first turn, or null if the function is past its first await.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore's wait handle is never used.")]
-internal sealed class OpenReads
+internal sealed class OpenReads(Thread? starter)
 {
-    /// <summary>After this time a read returns out of turn, because the code that has the turn may be blocking on it.</summary>
+    /// <summary>After this time a read returns out of turn, because the code that has the turn may be waiting for it.</summary>
     private static readonly TimeSpan MaxTurnWait = TimeSpan.FromMilliseconds(250);
 
-    private int count;
+    /// <summary>The shorter wait for a turn whose thread is blocked, as it is in <c>Task.Result</c>.</summary>
+    private static readonly TimeSpan BlockedTurnWait = TimeSpan.FromMilliseconds(10);
 
-    // It is null until two reads overlap.
-    private SemaphoreSlim? turn;
+    private readonly SemaphoreSlim turn = new(starter is null ? 1 : 0);
+    private volatile Thread? holder = starter;
+    private int count;
 
     public bool Any => Volatile.Read(ref count) > 0;
 
-    public void Begin()
-    {
-        if (Interlocked.Increment(ref count) > 1)
-        {
-            LazyInitializer.EnsureInitialized(ref turn, static () => new SemaphoreSlim(1));
-        }
-    }
+    private bool IsHolderBlocked => holder?.ThreadState.HasFlag(ThreadState.WaitSleepJoin) == true;
+
+    public void Begin() => Interlocked.Increment(ref count);
 
     /// <summary>Ends a read whose response has come. Await the result before the read returns.</summary>
-    public Ending EndAsync() => new(this);
+    public Turn EndAsync() => new(this, endsRead: true);
+
+    /// <summary>Waits until no other part of the run executes. The turn lasts until the caller's next await.</summary>
+    public Turn TakeTurnAsync() => new(this, endsRead: false);
+
+    /// <summary>Lets the next part of the run execute.</summary>
+    public void EndTurn()
+    {
+        holder = null;
+        turn.Release();
+    }
 
     private async Task ResumeInTurnAsync(Action continuation)
     {
-        bool hasTurn = await turn!.WaitAsync(MaxTurnWait).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        continuation();
-        if (hasTurn)
+        bool hasTurn = await turn.WaitAsync(BlockedTurnWait).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        if (!hasTurn && !IsHolderBlocked)
         {
-            turn.Release();
+            hasTurn = await turn.WaitAsync(MaxTurnWait).ConfigureAwait(false);
         }
+
+        if (!hasTurn)
+        {
+            continuation();
+            return;
+        }
+
+        holder = Thread.CurrentThread;
+        continuation();
+        EndTurn();
     }
 
-    /// <summary>The awaitable that runs the code behind a read in that read's turn.</summary>
-    public readonly struct Ending(OpenReads reads) : INotifyCompletion
+    /// <summary>The awaitable that runs the code behind it in a turn of its own.</summary>
+    public readonly struct Turn(OpenReads reads, bool endsRead) : INotifyCompletion
     {
-        public bool IsCompleted => Volatile.Read(ref reads.turn) is null;
+        [SuppressMessage("Performance", "CA1822", Justification = "An awaiter needs an instance property.")]
+        public bool IsCompleted => false;
 
-        public Ending GetAwaiter() => this;
+        public Turn GetAwaiter() => this;
 
         // The task cannot fail, because an async method keeps its exceptions in its own task.
         public void OnCompleted(Action continuation) => _ = reads.ResumeInTurnAsync(continuation);
 
-        public void GetResult() => Interlocked.Decrement(ref reads.count);
+        public void GetResult()
+        {
+            if (endsRead)
+            {
+                Interlocked.Decrement(ref reads.count);
+            }
+        }
     }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -53,6 +54,82 @@ internal sealed class MissingAwaitTests
         }
     }
 
+    /// <summary>
+    /// An await first asks whether its task is complete, and then registers its continuation. If the task completes in
+    /// between, .NET runs that continuation on another thread, where it would race with the commit.
+    /// </summary>
+    [Test]
+    public async Task A_response_waits_until_the_function_has_reached_its_await([Values] bool isUpdate)
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.UpdateAsync<int>("ann", _ => 100);
+        bool hasReturnedEarly = false;
+
+        // The function spins, so it must not hold a thread that the response needs.
+        await Task
+            .Factory.StartNew(
+                () => store.CommitAsync(SpinAsync),
+                CancellationToken.None,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default
+            )
+            .Unwrap();
+
+        Assert.That(hasReturnedEarly, Is.False);
+
+        async Task SpinAsync(LoomTransaction t)
+        {
+            Stopwatch clock = Stopwatch.StartNew();
+            Task<int> call = isUpdate ? t.UpdateAsync<int>("ann", balance => balance - 80) : ReadAsync(t);
+            bool hasToWait = !call.IsCompleted;
+            while (!call.IsCompleted && clock.ElapsedMilliseconds < 100)
+            {
+                Thread.SpinWait(100);
+            }
+
+            // After 250 ms a response rightly stops waiting, which happens if this thread has stood still.
+            hasReturnedEarly |= hasToWait && call.IsCompleted && clock.ElapsedMilliseconds < 200;
+            await call;
+        }
+
+        static async Task<int> ReadAsync(LoomTransaction t) => await t.GetAsync<int>("ann").ConfigureAwait(false);
+    }
+
+    [Test]
+    public async Task A_forgotten_helper_does_not_wait_for_the_context_of_the_caller()
+    {
+        ILoomStore store = SuiteStore.Open();
+        SynchronizationContext? outer = SynchronizationContext.Current;
+
+        SynchronizationContext.SetSynchronizationContext(new BusyContext());
+        Task commit = store.CommitAsync(t =>
+        {
+            _ = UpdateBothAsync(t);
+        });
+        SynchronizationContext.SetSynchronizationContext(outer);
+        await commit;
+
+        Assert.That((await store.GetAsync<int>("ann"), await store.GetAsync<int>("bob")), Is.EqualTo((-80, 80)));
+
+        static async Task UpdateBothAsync(LoomTransaction t)
+        {
+            await t.UpdateAsync<int>("ann", balance => balance - 80);
+            await t.UpdateAsync<int>("bob", balance => balance + 80);
+        }
+    }
+
+    [Test]
+    public async Task A_function_that_blocks_on_its_update_gets_the_result()
+    {
+        ILoomStore store = SuiteStore.Open();
+
+#pragma warning disable RS0030 // Users do block.
+        await store.CommitAsync(t => t.Put("copy", t.UpdateAsync<int>("n", n => n + 1).Result));
+#pragma warning restore RS0030
+
+        Assert.That(await store.GetAsync<int>("copy"), Is.EqualTo(1));
+    }
+
     [Test]
     public async Task Helpers_that_are_awaited_together_all_count()
     {
@@ -65,6 +142,12 @@ internal sealed class MissingAwaitTests
 
     private static async Task AddAsync(LoomTransaction t, string key, int amount) =>
         t.Put(key, await t.GetAsync<int>(key).ConfigureAwait(false) + amount);
+
+    /// <summary>A context, such as that of a Blazor circuit, which does not get to what is posted to it.</summary>
+    private sealed class BusyContext : SynchronizationContext
+    {
+        public override void Post(SendOrPostCallback d, object? state) { }
+    }
 
     private sealed class SlowReads(ILoomReplica inner) : ForwardingStore(inner)
     {

@@ -103,26 +103,41 @@ internal sealed class CommitCall : IDisposable
     private static async ValueTask CallAsync(Delegate function, LoomTransaction builder)
     {
         TransactionReads.Enter(builder.Reads);
+
+        // Under the caller's context, a helper that was not awaited would go on only after the commit. A retry has no
+        // such context either. Since this method is async, the caller gets its context back.
+        SynchronizationContext.SetSynchronizationContext(null);
+        try
+        {
+            await StartAsync(function, builder).ConfigureAwait(false);
+            await builder.Reads.FinishAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            builder.Reads.End();
+        }
+    }
+
+    /// <summary>Runs a transaction's function up to its first await, and returns the task for the rest.</summary>
+    private static ValueTask StartAsync(Delegate function, LoomTransaction builder)
+    {
+        builder.Reads.BeginFirstTurn();
         try
         {
             switch (function)
             {
                 case Action<LoomTransaction> action:
                     action(builder);
-                    break;
+                    return ValueTask.CompletedTask;
                 case Func<LoomTransaction, Task> asTask:
-                    await asTask(builder).ConfigureAwait(false);
-                    break;
+                    return new ValueTask(asTask(builder));
                 default:
-                    await ((Func<LoomTransaction, ValueTask>)function)(builder).ConfigureAwait(false);
-                    break;
+                    return ((Func<LoomTransaction, ValueTask>)function)(builder);
             }
-
-            await builder.Reads.FinishAsync().ConfigureAwait(false);
         }
         finally
         {
-            builder.Reads.End();
+            builder.Reads.EndFirstTurn();
         }
     }
 
