@@ -41,6 +41,10 @@ internal sealed class WatchModelTests
     public void Every_watch_delivers_the_history_of_its_range() =>
         Plans.Sample(plan => new Run(plan).All(), iter: TestRun.Samples(3000), threads: 1);
 
+    [Test]
+    public void The_compaction_may_move_on_after_a_read_without_events() =>
+        Plans.Sample(plan => new Run(plan).All(), seed: "4P-QUYpNX9I4", iter: 1, threads: 1);
+
     private sealed record Plan(Command[] Commands, KeyRange[] Ranges, int Seed, WatchLimits Limits);
 
     private sealed class Run : IDisposable
@@ -181,6 +185,10 @@ internal sealed class WatchModelTests
     {
         private readonly Watcher watcher;
         private readonly long from;
+
+        // The revisions that were the compacted one during a read. A read without events is checked only with the next
+        // batch, and by then the compaction may have moved on.
+        private readonly HashSet<long> compactedAtReads = [];
         private long through;
         private long held;
         private bool isReady;
@@ -221,6 +229,7 @@ internal sealed class WatchModelTests
                 return;
             }
 
+            compactedAtReads.Add(model.Compacted);
             WatchRead read = new WatcherReader(hub).Read(watcher);
             if (read.End is not null)
             {
@@ -290,12 +299,12 @@ internal sealed class WatchModelTests
         /// of a key that the same transaction put and deleted.
         /// (By reference: a transaction may delete a key twice, and these two events are equal.)
         /// </summary>
-        private static void RemoveSuperseded(List<WatchEvent> events, NaiveStore model) =>
+        private void RemoveSuperseded(List<WatchEvent> events, NaiveStore model) =>
             events.RemoveAll(change =>
-                change.KeyValue.ModRevision.Number == model.Compacted
+                compactedAtReads.Contains(change.KeyValue.ModRevision.Number)
                 && !ReferenceEquals(
                     model.Events.Last(last =>
-                        last.KeyValue.ModRevision.Number == model.Compacted && SameKey(change, last)
+                        last.KeyValue.ModRevision == change.KeyValue.ModRevision && SameKey(change, last)
                     ),
                     change
                 )
