@@ -172,8 +172,8 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
         step.Kind switch
         {
             MemberStepKind.Add => Add(step),
-            MemberStepKind.Promote => Promote(step.Id),
-            MemberStepKind.Demote => Demote(step.Id),
+            MemberStepKind.Promote => RefuseReplacing(step.Id) ?? Promote(step.Id),
+            MemberStepKind.Demote => RefuseReplacing(step.Id) ?? Demote(step.Id),
             MemberStepKind.Remove => Remove(step.Id),
             MemberStepKind.Update => Update(step),
             _ => throw new ArgumentException($"unknown step {step.Kind}", nameof(step)),
@@ -240,6 +240,20 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
         : DeadStandbys.WitnessesOf(current, holder).All(witness => IsDead(witness.Id))
             ? "may only be cut off, with its whole datacenter"
         : null;
+
+    /// <summary>
+    /// Returns a refusal if the member is a learner that replaces a lost directory (rule E1), and otherwise null. With
+    /// another role it would never take its predecessor's place, and that dead member would stay in the cluster.
+    /// </summary>
+    private PlannedChange? RefuseReplacing(MemberId id) =>
+        members.GetValueOrDefault(id) is { Role: MemberRole.Learner, Name.Length: > 0 } learner
+        && Replacement.Predecessor(current, learner) is { } predecessor
+        && members.ContainsKey(predecessor.Id)
+            ? PlannedChange.Refused(
+                MembershipRefusal.NotInStep,
+                $"{learner.Name} ({learner.Id}) is replacing the lost directory of {predecessor.Id}, and takes over its role by itself; wait until loom member list shows only one {learner.Name}"
+            )
+            : null;
 
     private PlannedChange? Promote(MemberId id)
     {

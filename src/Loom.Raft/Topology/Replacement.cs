@@ -178,7 +178,7 @@ internal static class Replacement
     /// <summary>
     /// Returns the member whose place the successor takes, which is the voter or standby of the same name, or null.
     /// </summary>
-    private static Member? Predecessor(Configuration current, Member successor) =>
+    public static Member? Predecessor(Configuration current, Member successor) =>
         current.Members.FirstOrDefault(m =>
             m.Name == successor.Name && m.Id != successor.Id && (m.Role == MemberRole.Voter || m.Role.IsStandby())
         );

@@ -65,6 +65,24 @@ public sealed class MembershipPlanTests
         );
     }
 
+    /// <summary>Seed 7256: the learner became a voter beside its dead predecessor, which then stayed for ever.</summary>
+    [TestCase("^4", "1v 2v 4v")]
+    [TestCase("v4", "1v 2v 4s")]
+    public void A_learner_gets_no_other_role_beside_the_member_that_it_replaces(string step, string withoutPredecessor)
+    {
+        Configuration before = Reachable("1v 2v 3v 4l");
+        before = before with
+        {
+            Members = [.. before.Members.Take(3), before.Members[3] with { Name = before.Members[2].Name }],
+        };
+
+        PlannedChange alone = new MembershipPlan(before, _ => true).Apply(new([Step(step)]));
+        PlannedChange withRemoval = new MembershipPlan(before, _ => true).Apply(new([Step(step), Step("-3")]));
+
+        Assert.That(alone.Refusal, Is.EqualTo(MembershipRefusal.NotInStep));
+        Assert.That(Configurations.Format(withRemoval.Wanted!), Is.EqualTo(withoutPredecessor));
+    }
+
     [Test]
     public void A_name_or_a_peer_URL_belongs_to_one_member()
     {

@@ -196,8 +196,9 @@ internal sealed class SimCluster
             Checker.ObserveVote(from.Id.Value, message.Term, from.Id.Value);
         }
 
+        // A report of a hash promises nothing either: its receiver does not read the term (seed 9000077).
         bool onlyConfirmsRound = message is HeartbeatResponse { Round: > 0, PromiseDuration: 0 };
-        if (message is not (PreVoteRequest or PreVoteResponse) && !onlyConfirmsRound)
+        if (message is not (PreVoteRequest or PreVoteResponse or StateReport) && !onlyConfirmsRound)
         {
             Checker.ObserveSent(from.Number, message.Term);
         }

@@ -64,6 +64,8 @@ internal sealed class SeedTests
         (5010377, "a running member waited for a damaged entry that the others had only in their states"),
         (5046380, "the simulator did not give a joining member its 30 s of waiting for one that may get no vote"),
         (7000840, "each new leader stepped down before the slow voter that it needed had flushed the new term"),
+        (7256, "an operator promoted a learner that was replacing a lost directory, and the dead member stayed"),
+        (9000077, "the checker took the term in a report of a hash for a promise"),
         (7003368, "the simulator slowed the disks while 600 entries waited for a narrow window"),
         (7004483, "the simulator gave no time to the 150 writes that still waited in the members"),
         (7026253, "the simulator let a sole voter take writes faster than a window of four entries carried them"),
