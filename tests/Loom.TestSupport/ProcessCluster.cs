@@ -71,7 +71,10 @@ internal sealed class ProcessCluster : IDisposable
             "--initial-advertise-peer-urls",
             member.PeerUrl,
         ];
-        string[] usual = [.. FlagsOf(member), "--listen-client-urls", member.ClientUrl, .. HasAllFlags ? derived : []];
+
+        // A node hashes passwords at a low priority. Beside other tests, a login at the default cost would time out.
+        string[] always = ["--listen-client-urls", member.ClientUrl, "--bcrypt-cost", "4"];
+        string[] usual = [.. FlagsOf(member), .. always, .. HasAllFlags ? derived : []];
         string[] given = [.. member.Options, .. flags];
         IEnumerable<string> kept = usual.Chunk(2).Where(flag => !given.Contains(flag[0])).SelectMany(flag => flag);
         string[] command = NodeProgram.Command(member.Program, ["serve", "--exit-with-stdin", .. kept, .. given]);
