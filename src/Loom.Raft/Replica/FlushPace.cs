@@ -1,7 +1,7 @@
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Notices that the leader's disk is much slower than those of the other members, although it does not hang (rule E8).
+/// Notices that the leader's disk is much slower than those of the other members (rule E8).
 /// </summary>
 /// <remarks>
 /// <para>It samples appended entries, and compares the time until each was flushed here with the time until it was
@@ -80,6 +80,29 @@ internal sealed class FlushPace
         }
 
         return now - slowSince >= Window;
+    }
+
+    /// <summary>
+    /// Returns whether a committed entry has waited for its flush here more than four times as long as it took to be
+    /// committed, or five seconds longer. Call <see cref="IsSlow"/> first, which updates the timings.
+    /// </summary>
+    /// <remarks>
+    /// Merely being behind the commit says nothing. With equal disks the others finish first by chance, and an entry
+    /// that has just missed a flush here takes twice as long.
+    /// </remarks>
+    /// <param name="now">The current time, in ns.</param>
+    public bool IsFarBehind(long now)
+    {
+        for (int i = flushed; i < committed; i++)
+        {
+            Sample sample = samples[i];
+            if (now - sample.At > Math.Min(Ratio * sample.Committed, sample.Committed + Window))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>

@@ -11,8 +11,9 @@ namespace Loom.Raft.Replica;
 /// but it applies nothing, and in the end it refuses every write of the cluster. So the leader transfers leadership in
 /// four cases:</para>
 /// <list type="number">
-/// <item>Its flush has hung for half an election timeout, and the others have committed entries that it has not
-/// flushed. If all disks are equally slow, no other leader would be better, and leadership stays.</item>
+/// <item>Its flush has hung for half an election timeout, and an entry has waited for it four times as long as the
+/// others took to commit it. If all disks are about equally slow, no other leader would be better, and leadership
+/// stays.</item>
 /// <item>Its flushes have been four times slower than the quorum's for five seconds.</item>
 /// <item>Its applier has been stuck for ten seconds.</item>
 /// <item>Its state was found to be wrong (rule S5). Then it transfers at once.</item>
@@ -66,11 +67,10 @@ internal sealed class LeaderHealth(
             return false;
         }
 
-        bool behind = core.Commit > log.DurableIndex;
         if (
             exchange.IsQuarantined
             || pace.IsSlow(now, log.LastIndex, core.Commit, log.DurableIndex)
-            || (flush.IsOverdue(now) && behind)
+            || (flush.IsOverdue(now) && pace.IsFarBehind(now))
             || apply.IsOverdue(now)
         )
         {
@@ -84,7 +84,7 @@ internal sealed class LeaderHealth(
             return ask;
         }
 
-        // An overdue flush needs no timer while the others are not ahead, because a commit brings another step anyway.
+        // An overdue flush needs no timer while the others are not far ahead, because each heartbeat brings a step.
         NextTick = Math.Min(After(flush.Deadline, now), After(apply.Deadline, now));
         return false;
     }

@@ -35,6 +35,21 @@ public sealed class LeaderHealthTests
         cluster.Until(() => hung.Replica.Applied == cluster.Leader!.Replica.Applied);
     }
 
+    /// <summary>Only some entries are timed, so the flush hangs at each distance from the last of them.</summary>
+    [Test]
+    public void A_busy_leader_whose_flush_hangs_hands_over_as_soon([Range(0, 5)] int laterWrites)
+    {
+        ReplicaCluster cluster = new(3);
+        ReplicaNode hung = cluster.WaitForLeader();
+        long hangsAt = cluster.Now + ((200 + (10 * laterWrites)) * ReplicaCluster.Millisecond);
+        WriteUntil(cluster, () => cluster.Now >= hangsAt);
+
+        hung.HoldDisk = true;
+        WriteUntil(cluster, () => cluster.Leader is { } other && other != hung);
+
+        Assert.That(cluster.Now - hangsAt, Is.LessThan(ElectionTimeout));
+    }
+
     [Test]
     public void Disks_that_all_hang_move_nobody()
     {
@@ -113,6 +128,48 @@ public sealed class LeaderHealthTests
 
         WriteUntil(cluster, () => cluster.Now > 20_000 * ReplicaCluster.Millisecond);
         Assert.That(cluster.Leader, Is.SameAs(leader));
+    }
+
+    /// <summary>Each flush takes longer than one that counts as hung, and the followers finish theirs a little sooner.</summary>
+    [TestCase(600, 700)]
+    [TestCase(1100, 1150)]
+    public void Disks_that_are_very_slow_and_nearly_alike_move_no_leader(int followers, int own)
+    {
+        ReplicaCluster cluster = new(3);
+        ReplicaNode leader = cluster.WaitForLeader();
+        long term = leader.Replica.Core.Term;
+        foreach (ReplicaNode node in cluster.Nodes)
+        {
+            node.FlushMilliseconds = node == leader ? own : followers;
+        }
+
+        for (int number = 1; number <= 100; number++)
+        {
+            leader.Propose(number);
+            cluster.Run(300);
+        }
+
+        Assert.That((cluster.Leader, leader.Replica.Core.Term), Is.EqualTo((leader, term)));
+    }
+
+    [Test]
+    public void A_leader_whose_disk_alone_does_not_recover_hands_over_after_five_seconds()
+    {
+        ReplicaCluster cluster = new(3);
+        ReplicaNode hung = cluster.WaitForLeader();
+        cluster.Nodes.ToList().ForEach(node => node.HoldDisk = true);
+        hung.Propose(1);
+        cluster.Run(10_000);
+        foreach (ReplicaNode node in cluster.Nodes.Where(node => node != hung))
+        {
+            node.HoldDisk = false;
+            node.ResumeDisk();
+        }
+
+        long began = cluster.Now;
+        cluster.Until(() => cluster.Leader is { } other && other != hung);
+
+        Assert.That(cluster.Now - began, Is.InRange(5 * ElectionTimeout, 6 * ElectionTimeout));
     }
 
     [Test]
