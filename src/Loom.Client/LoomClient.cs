@@ -235,7 +235,10 @@ public sealed class LoomClient : ILoomStore
     }
 
     /// <inheritdoc/>
-    public async ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default)
+    public ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
+        TransactionReads.WatchCurrentAsync(NewestRevisionAsync(cancellationToken));
+
+    private async ValueTask<Revision> NewestRevisionAsync(CancellationToken cancellationToken)
     {
         Revision now = new(
             (

@@ -65,7 +65,7 @@ internal sealed partial class TransactionReads
         {
             if (open is { } turns)
             {
-                await turns.TakeTurnAsync();
+                await turns.BeginCheckAsync();
             }
 
             if (TryEnd() is not { } writing)

@@ -119,7 +119,10 @@ public sealed partial class LoomStore
     }
 
     /// <inheritdoc/>
-    public async ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default)
+    public ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
+        TransactionReads.WatchCurrentAsync(NewestRevisionAsync(cancellationToken));
+
+    private async ValueTask<Revision> NewestRevisionAsync(CancellationToken cancellationToken)
     {
         await Access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
         Access.RequireUser();

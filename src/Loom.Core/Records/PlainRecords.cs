@@ -91,7 +91,7 @@ internal static class PlainRecords
         // All steps read the revision of the barrier. Inside a transaction, that is the transaction's own.
         StoreHistory history = store.History;
         Reader reader = new Reader(store).ForQuery();
-        Revision at = await TransactionReads.WatchCurrentAsync(store.ReadBarrierAsync(ct)).ConfigureAwait(false);
+        Revision at = await store.ReadBarrierAsync(ct).ConfigureAwait(false);
         RangeQuery first = new(range) { Revision = at, Limit = FirstListStep };
         await foreach (KeyValue pair in Scan.PairsAsync(reader, first, ct).ConfigureAwait(false))
         {

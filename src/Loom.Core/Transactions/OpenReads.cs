@@ -22,21 +22,35 @@ internal sealed class OpenReads(Thread? starter)
     /// <summary>The shorter wait for a turn whose thread is blocked, as it is in <c>Task.Result</c>.</summary>
     private static readonly TimeSpan BlockedTurnWait = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>How long the check before the commit waits for code that still runs behind a response.</summary>
+    private static readonly TimeSpan MaxCheckWait = TimeSpan.FromSeconds(10);
+
     private readonly SemaphoreSlim turn = new(starter is null ? 1 : 0);
     private volatile Thread? holder = starter;
     private int count;
 
+    // The number of parts that have given up waiting for their turn, and are running now.
+    private int outOfTurn;
+
     public bool Any => Volatile.Read(ref count) > 0;
+
+    private bool RunsOutOfTurn => Volatile.Read(ref outOfTurn) > 0;
 
     private bool IsHolderBlocked => holder?.ThreadState.HasFlag(ThreadState.WaitSleepJoin) == true;
 
     public void Begin() => Interlocked.Increment(ref count);
 
     /// <summary>Ends a read whose response has come. Await the result before the read returns.</summary>
-    public Turn EndAsync() => new(this, endsRead: true);
+    public Turn EndAsync() => new(this, Part.Read);
 
     /// <summary>Waits until no other part of the run executes. The turn lasts until the caller's next await.</summary>
-    public Turn TakeTurnAsync() => new(this, endsRead: false);
+    public Turn TakeTurnAsync() => new(this, Part.Write);
+
+    /// <summary>
+    /// Takes the turn for the check before the commit. It never goes beside other code: if that runs on and on, the
+    /// function has not awaited it, and it counts as a read that is under way.
+    /// </summary>
+    public Turn BeginCheckAsync() => new(this, Part.Check);
 
     /// <summary>Lets the next part of the run execute.</summary>
     public void EndTurn()
@@ -53,19 +67,51 @@ internal sealed class OpenReads(Thread? starter)
             hasTurn = await turn.WaitAsync(MaxTurnWait).ConfigureAwait(false);
         }
 
-        if (!hasTurn)
+        Run(continuation, hasTurn);
+    }
+
+    private async Task CheckInTurnAsync(Action check)
+    {
+        bool hasTurn = await turn.WaitAsync(MaxCheckWait).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        for (TimeSpan waited = default; hasTurn && RunsOutOfTurn && waited < MaxCheckWait; waited += BlockedTurnWait)
         {
-            continuation();
-            return;
+            await Task.Delay(BlockedTurnWait).ConfigureAwait(false);
         }
 
-        holder = Thread.CurrentThread;
-        continuation();
-        EndTurn();
+        if (!hasTurn || RunsOutOfTurn)
+        {
+            Begin();
+        }
+
+        Run(check, hasTurn);
+    }
+
+    private void Run(Action continuation, bool hasTurn)
+    {
+        if (hasTurn)
+        {
+            holder = Thread.CurrentThread;
+            continuation();
+            EndTurn();
+        }
+        else
+        {
+            Interlocked.Increment(ref outOfTurn);
+            continuation();
+            Interlocked.Decrement(ref outOfTurn);
+        }
+    }
+
+    /// <summary>What waits for a turn: the code behind a read or behind a write, or the check before the commit.</summary>
+    public enum Part
+    {
+        Read,
+        Write,
+        Check,
     }
 
     /// <summary>The awaitable that runs the code behind it in a turn of its own.</summary>
-    public readonly struct Turn(OpenReads reads, bool endsRead) : INotifyCompletion
+    public readonly struct Turn(OpenReads reads, Part part) : INotifyCompletion
     {
         [SuppressMessage("Performance", "CA1822", Justification = "An awaiter needs an instance property.")]
         public bool IsCompleted => false;
@@ -73,11 +119,12 @@ internal sealed class OpenReads(Thread? starter)
         public Turn GetAwaiter() => this;
 
         // The task cannot fail, because an async method keeps its exceptions in its own task.
-        public void OnCompleted(Action continuation) => _ = reads.ResumeInTurnAsync(continuation);
+        public void OnCompleted(Action continuation) =>
+            _ = part == Part.Check ? reads.CheckInTurnAsync(continuation) : reads.ResumeInTurnAsync(continuation);
 
         public void GetResult()
         {
-            if (endsRead)
+            if (part == Part.Read)
             {
                 Interlocked.Decrement(ref reads.count);
             }

@@ -54,6 +54,41 @@ internal sealed class MissingAwaitTests
         }
     }
 
+    [Test]
+    public async Task A_forgotten_helper_that_waits_for_a_barrier_or_blocks_is_whole_or_refused([Values] bool blocks)
+    {
+        ILoomStore store = SuiteStore.Open();
+        Task forgotten = Task.CompletedTask;
+        Task commit = store.CommitAsync(async t =>
+        {
+            forgotten = MoveAsync(t);
+            await (blocks ? AddAsync(t, "other", 1) : Task.CompletedTask);
+        });
+        await commit.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await forgotten.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        int moved = commit.Exception?.InnerException is InvalidOperationException ? 0 : 80;
+        Assert.That((await store.GetAsync<int>("ann"), await store.GetAsync<int>("bob")), Is.EqualTo((-moved, moved)));
+
+        async Task MoveAsync(LoomTransaction t)
+        {
+            t.Put("ann", -80);
+            if (blocks)
+            {
+                await t.GetAsync<int>("rate");
+
+                // This stands for a synchronous call to another service.
+                Thread.Sleep(100);
+            }
+            else
+            {
+                await store.ReadBarrierAsync();
+            }
+
+            t.Put("bob", 80);
+        }
+    }
+
     /// <summary>
     /// An await first asks whether its task is complete, and then registers its continuation. If the task completes in
     /// between, .NET runs that continuation on another thread, where it would race with the commit.
