@@ -79,6 +79,10 @@ internal sealed class JobMistakeTests
             dead.GetPayload<Call>,
             ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("'Mail'")
         );
+        Assert.That(
+            dead.GetPayload<RenamedMail>,
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("lacks the member 'To'")
+        );
         Assert.That(() => dead.GetResult<int>(), Throws.InvalidOperationException.With.Message.Contain("no mailbox"));
 
         await jobs.RetryAsync("j");
@@ -86,6 +90,24 @@ internal sealed class JobMistakeTests
         JobDetails done = (await jobs.WaitForCompletionAsync("j"))!;
         Assert.That(done.GetResult<int?>(), Is.Null);
         Assert.That(done.GetPayload<Mail>, Throws.InvalidOperationException);
+    }
+
+    /// <summary>A delay needs the cluster's date, for which a new client has to wait.</summary>
+    [Test]
+    public async Task A_direct_enqueue_that_a_transaction_does_not_await_is_refused()
+    {
+        ILoomStore store = SuiteStore.Open();
+        JobQueue jobs = new(store, "mail");
+        Task forgotten = Task.CompletedTask;
+
+        Task commit = store.CommitAsync(_ =>
+        {
+            forgotten = jobs.EnqueueAsync(ToAnn, new() { Id = "j", Delay = TimeSpan.FromHours(1) });
+        });
+
+        await Assert.ThatAsync(() => commit, Throws.InvalidOperationException);
+        await Assert.ThatAsync(() => forgotten, Throws.InvalidOperationException);
+        Assert.That(await jobs.GetAsync("j"), Is.Null);
     }
 
     [TestCase("0 9 1-7 * 1")]
@@ -142,6 +164,9 @@ internal sealed class JobMistakeTests
 
     [JobKind("Mail")]
     private sealed record Mail(string To);
+
+    [JobKind("Mail")]
+    private sealed record RenamedMail(string? Recipient = null);
 
     private sealed record Call(string To);
 }

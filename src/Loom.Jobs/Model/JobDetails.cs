@@ -28,7 +28,9 @@ public sealed record JobDetails : ILoomResult
     internal JsonSerializerOptions? JsonOptions { get; init; }
 
     /// <summary>Deserializes the payload, for example to inspect a dead job.</summary>
-    /// <exception cref="LoomException">The payload is no value of this type, or the job is of another kind.</exception>
+    /// <exception cref="LoomException">
+    /// UnreadableRecord: the job is of another kind, or the type cannot hold the whole payload, as after a rename.
+    /// </exception>
     /// <exception cref="InvalidOperationException">The job is done, so its payload was deleted.</exception>
     public T GetPayload<T>()
     {
@@ -37,7 +39,7 @@ public sealed record JobDetails : ILoomResult
             ? throw new InvalidOperationException(
                 $"The job {Info.Id} is done, so its payload is deleted. Keep what you need with SetResult."
             )
-            : StoreJson.Of<T>(JsonOptions).Read(Info.Id, Payload);
+            : JobValues.Read<T>($"The payload of the job {Info.Id}", Payload, JsonOptions);
     }
 
     /// <summary>Deserializes the result of a job that is done.</summary>

@@ -87,7 +87,7 @@ public sealed partial class JobQueue
         NewJob job = Prepare(payload, options);
         if (LacksDateFor(options))
         {
-            await Store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+            await WaitForDateAsync(cancellationToken).ConfigureAwait(false);
             job = Prepare(payload, options);
         }
 
@@ -133,7 +133,7 @@ public sealed partial class JobQueue
 
         if (Array.Exists(asked, job => LacksDateFor(job.Options)))
         {
-            await Store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+            await WaitForDateAsync(cancellationToken).ConfigureAwait(false);
         }
 
         NewJob[] all = Array.ConvertAll(asked, job => Prepare(job.Payload, job.Options));
@@ -211,6 +211,13 @@ public sealed partial class JobQueue
         (options?.Delay > TimeSpan.Zero || options?.RunAt is not null || options?.Deadline is not null)
         && store is not null
         && !StoreTime.IsAgreed(time);
+
+    private ValueTask<Revision> WaitForDateAsync(CancellationToken cancellationToken)
+    {
+        // After the wait, a function that has not awaited the enqueue is over, and its direct write would pass.
+        TransactionReads.ThrowIfInFunction(Store);
+        return Store.ReadBarrierAsync(cancellationToken);
+    }
 
     /// <summary>Returns one transaction that adds jobs. It fails as a whole if an id that must be free is taken.</summary>
     private Transaction AddAll(NewJob[] jobs, Func<int, bool> mustBeFree)
