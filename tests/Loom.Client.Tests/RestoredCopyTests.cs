@@ -43,6 +43,9 @@ internal sealed class RestoredCopyTests
             "60s"
         );
         Assert.That(refused.Error, Does.Contain("is in a restored copy").And.Not.Contain("loom serve"));
+        CommandRun doctor = await CommandRun.OfAsync("doctor", "--endpoints", string.Join(',', endpoints));
+        Assert.That(doctor.Output, Does.Contain("a restored copy of"));
+        Assert.That(doctor.Code, Is.EqualTo(9), "production is down");
 
         using Relay back = new(production.Endpoint, port);
         await put;

@@ -22,7 +22,7 @@ internal static class Checks
         "endpoints-differ",
         "The endpoints belong to different clusters",
         "Clients with this list of endpoints write to several clusters, and each sees only a part of the data.",
-        "Correct the list of endpoints. After a restore or a recovery, the cluster with the far higher revision in loom status is the new one: stop the members of the old one, and keep their directories. If a member formed a cluster of its own by mistake, stop it and add it with: loom member add."
+        "Correct the list of endpoints. A restored copy replaces no cluster: take its addresses off the list, and start its original if that is down. After a restore with --replaces or a recovery, the cluster with the far higher revision in loom status is the new one: stop the members of the old one, and keep their directories. If a member formed a cluster of its own by mistake, stop it and add it with: loom member add."
     );
 
     public static readonly Check NotReady = Add(
@@ -533,7 +533,7 @@ internal static class Checks
         "listed-in-other-cluster",
         "The listed members are in different clusters",
         "A member was once started without its list, and has formed a cluster with its own data. It is not ready.",
-        "Keep all data directories. Save a backup of the cluster whose data counts, and restore it on all listed members with --replaces and the id of that cluster. If the clusters are meant to be apart, correct the list."
+        "Save a backup of the cluster whose data counts. Stop all listed members, move their data directories aside, and keep them. Then restore that backup on each member, with --replaces and the id of that cluster. If the clusters are meant to be apart, correct the list."
     );
 
     public static readonly Check SubscriptionBehind = Add(

@@ -9,7 +9,11 @@ internal static class Diagnosis
 {
     /// <summary>Returns all findings, the most severe first.</summary>
     public static IReadOnlyList<Finding> Of(Observations seen) =>
-        Sorted(OfEndpoints(seen).Concat(seen.Cluster is { } cluster ? OfCluster(cluster) : []));
+        Sorted([
+            .. OfEndpoints(seen),
+            .. IdentityRules.OfEndpoints(seen.Endpoints),
+            .. seen.Cluster is { } cluster ? OfCluster(cluster) : [],
+        ]);
 
     /// <summary>
     /// Returns the findings about the health of members, links and space, the most severe first. The status and the
@@ -81,18 +85,6 @@ internal static class Diagnosis
                     $"The member at {endpoint.Address} has no quorum, and cannot check a password yet. A client certificate of root needs no login."
                 );
             }
-        }
-
-        string[] clusters =
-        [
-            .. seen
-                .Endpoints.Where(endpoint => endpoint.ClusterId is not null)
-                .GroupBy(endpoint => endpoint.ClusterId)
-                .Select(same => $"Cluster {same.Key} responds at {Words.List(same.Select(one => one.Address))}."),
-        ];
-        if (clusters.Length > 1)
-        {
-            yield return Checks.EndpointsDiffer.Critical(string.Join(' ', clusters));
         }
     }
 }

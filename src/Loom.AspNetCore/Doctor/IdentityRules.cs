@@ -1,6 +1,6 @@
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Finds a cluster that is still paused after a restore, and members whose list names another cluster.</summary>
+/// <summary>Finds a cluster that is still paused after a restore, and lists that name another cluster.</summary>
 internal static class IdentityRules
 {
     public static bool IsPaused(ClusterView cluster) =>
@@ -24,5 +24,33 @@ internal static class IdentityRules
                 yield return Checks.ListedInOtherCluster.Critical(seen, one.Name);
             }
         }
+    }
+
+    /// <summary>Finds endpoints of several clusters, and a restored copy that responds in place of its original.</summary>
+    public static IEnumerable<Finding> OfEndpoints(IReadOnlyList<EndpointReport> endpoints)
+    {
+        EndpointReport[][] clusters =
+        [
+            .. endpoints
+                .Where(endpoint => endpoint.ClusterId is not null)
+                .GroupBy(endpoint => endpoint.ClusterId)
+                .Select(same => same.ToArray()),
+        ];
+        if (clusters.Length > 1)
+        {
+            yield return Checks.EndpointsDiffer.Critical(string.Join(' ', clusters.Select(Describe)));
+        }
+
+        // Like a client (rule H5), the doctor takes a copy for the cluster that is meant only if it has most endpoints.
+        if (clusters is [[{ CopyOf: not null }, ..] copy] && 2 * copy.Length <= endpoints.Count)
+        {
+            yield return Checks.EndpointsDiffer.Critical($"{Describe(copy)} No other cluster responds.");
+        }
+    }
+
+    private static string Describe(EndpointReport[] cluster)
+    {
+        string copy = cluster[0].CopyOf is { } original ? $", a restored copy of {original}," : "";
+        return $"Cluster {cluster[0].ClusterId}{copy} responds at {Words.List(cluster.Select(one => one.Address))}.";
     }
 }

@@ -23,6 +23,9 @@ internal sealed record EndpointReport(
     /// True if the endpoint is an observer that has data, and that no member has fed for three election timeouts.
     /// </summary>
     public bool IsStranded { get; init; }
+
+    /// <summary>The id of the cluster of which the endpoint's cluster is a restored copy, or null if it is no copy.</summary>
+    public string? CopyOf { get; init; }
 }
 
 /// <summary>How far the doctor got when it asked an endpoint.</summary>

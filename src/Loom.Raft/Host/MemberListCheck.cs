@@ -132,6 +132,7 @@ internal sealed class MemberListCheck(HostContext context, RunningReplica runnin
 
     private string Describe() =>
         $"The list of members names {string.Join(", ", foreign)} of another cluster, with other data. So {context.Options.Name} is not ready. "
-        + "To make one cluster, keep all data directories, save a backup of the one whose data counts, and restore it on all listed members with --replaces and the id of that cluster. "
+        + "To make one cluster, save a backup of the one whose data counts. Stop all listed members, move their data directories aside, and keep them. "
+        + "Then restore that backup on each member, with --replaces and the id of that cluster. "
         + "If the clusters are meant to be apart, correct the list (--initial-cluster, LoomOptions.InitialCluster).";
 }

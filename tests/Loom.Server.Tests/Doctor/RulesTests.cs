@@ -316,6 +316,28 @@ internal sealed class RulesTests
         }
     }
 
+    [TestCase("copy", false)]
+    [TestCase("copy copy down", false)]
+    [TestCase("copy down", true)]
+    [TestCase("down down copy", true)]
+    [TestCase("original copy copy", true)]
+    public void A_copy_is_named_unless_the_endpoints_mean_it(string endpoints, bool isNamed)
+    {
+        Observations seen = new Patient().Seen with { Endpoints = [.. endpoints.Split(' ').Select(Endpoint)] };
+
+        Finding? found = Diagnosis.Of(seen).SingleOrDefault(finding => finding.Check == Checks.EndpointsDiffer);
+
+        Assert.That(found?.Seen, isNamed ? Does.Contain("Cluster 2, a restored copy of 1, responds") : Is.Null);
+
+        static EndpointReport Endpoint(string kind) =>
+            kind switch
+            {
+                "original" => new(kind, EndpointState.Responds, "1"),
+                "copy" => new(kind, EndpointState.Responds, "2") { CopyOf = "1" },
+                _ => new(kind, EndpointState.Down),
+            };
+    }
+
     [TestCase("x", "Note too-few-voters")]
     [TestCase("x x x", "Note datacenter-fatal a,b,c")]
     [TestCase("x x y", "Warning datacenter-fatal a,b")]

@@ -162,6 +162,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
             )
             {
                 IsStranded = greeting is { IsObserver: true, NoQuorum: true, AppliedIndex: > 0, SourceId: 0 },
+                CopyOf = greeting.CopyOf,
             };
         }
         catch (CommandException failure)
