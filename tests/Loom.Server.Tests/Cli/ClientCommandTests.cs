@@ -286,12 +286,11 @@ internal sealed class ClientCommandTests
         await RunAsync("put", "a", "1");
         (int code, string output, _) = await RunAsync("status");
         Assert.That(code, Is.Zero);
-        Assert.That(
-            output,
-            Is.EqualTo(
-                $"default\tdefault\tleader\t2\t1\t0\t-\thttp://127.0.0.1:2379\nOne member: losing it loses the service.\n"
-            )
-        );
+        string[] lines = output.Split('\n');
+        Assert.That(lines[0], Is.EqualTo("default\tdefault\tleader\t2\t1\t0\t-\thttp://127.0.0.1:2379"));
+        Assert.That(lines[1], Does.Match("^cluster [0-9a-f]+  seen by default  leader default  "));
+        Assert.That(lines[2], Does.StartWith("history "));
+        Assert.That(lines[3..], Is.EqualTo((string[])["One member: losing it loses the service.", ""]));
         using JsonDocument json = JsonDocument.Parse((await RunAsync("status", "-o", "json")).Output);
         JsonElement member = json.RootElement.GetProperty("members")[0];
         Assert.That(

@@ -171,9 +171,11 @@ internal sealed class ClusterTests
         string[] lines = output.ToString().TrimEnd('\n').Split('\n');
         Assert.That(code, Is.Zero, output.ToString());
         Assert.That(
-            lines[..^1].Select(l => string.Join(' ', l.Split('\t')[..2])),
+            lines[..4].Select(l => string.Join(' ', l.Split('\t')[..2])),
             Is.EqualTo(new[] { "east east1", "east east2", "south south1", "west west1" })
         );
+        Assert.That(lines[4], Does.StartWith("cluster "));
+        Assert.That(lines, Has.Length.EqualTo(7));
         Assert.That(lines.Count(l => l.Split('\t') is [_, _, "leader", ..]), Is.EqualTo(1));
         Assert.That(lines.Count(l => l.Contains("no response", StringComparison.Ordinal)), Is.Zero);
         Assert.That(lines[^1], Is.EqualTo("You can lose any one datacenter."));

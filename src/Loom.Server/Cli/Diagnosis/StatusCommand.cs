@@ -36,7 +36,6 @@ internal static class StatusCommand
     private static void Write(CommandSession session, StatusSurvey survey, ClusterSummary summary)
     {
         (MemberReport newest, StatusRow[] rows, _) = survey;
-        ulong leader = newest.LeaderId;
         long committed = rows.Max(r => r.Own?.CommitIndex ?? 0);
         if (session.Data.IsJson)
         {
@@ -44,16 +43,12 @@ internal static class StatusCommand
             return;
         }
 
-        // In the plain form the headline comes after the rows, because scripts read the rows from the first line on.
+        // In the plain form the heading comes after the rows, because scripts read the rows from the first line on.
         string[] headline = summary.Severity == Severity.Note ? [] : [summary.Headline];
+        string[] heading = [.. headline, ClusterLine(newest, rows), ReachLine(newest)];
         if (session.Data.Mode == OutputMode.Table)
         {
-            Array.ForEach(headline, session.Data.Line);
-            string name = rows.FirstOrDefault(r => r.Member.Id == leader)?.Member.Name ?? "unknown";
-            session.Data.Line(
-                $"cluster {newest.ClusterId:x}  seen by {newest.Name}  leader {name}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}"
-            );
-            session.Data.Line(ReachLine(newest));
+            Array.ForEach(heading, session.Data.Line);
         }
 
         session.Data.Table(
@@ -76,7 +71,7 @@ internal static class StatusCommand
         );
         if (session.Data.Mode != OutputMode.Table)
         {
-            Array.ForEach(headline, session.Data.Line);
+            Array.ForEach(heading, session.Data.Line);
         }
 
         foreach (FindingOutput finding in summary.Findings.Select(DoctorReport.Describe))
@@ -132,6 +127,12 @@ internal static class StatusCommand
             : newest.ClusterId == 0 ? "It forms once every voter of the list is started, and the others reach it."
             : "No member that responded has a quorum, so their writes and linearizable reads wait. Look on the machines of the others. Start those that have stopped, or repair their connections."
         );
+    }
+
+    private static string ClusterLine(MemberReport newest, StatusRow[] rows)
+    {
+        string leader = rows.FirstOrDefault(r => r.Member.Id == newest.LeaderId)?.Member.Name ?? "unknown";
+        return $"cluster {newest.ClusterId:x}  seen by {newest.Name}  leader {leader}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}";
     }
 
     /// <summary>Says how far back one can go, with times that <c>loom revert</c> takes as they are printed.</summary>
