@@ -38,7 +38,7 @@ public sealed class ArchiveRevertTests
         await orders.PutAsync(monday, OrderOf(monday));
 
         Stopwatch time = Stopwatch.StartNew();
-        CommandRun run = await RunAsync(cluster, $"{revert} {advice} --backup-key-file {KeyOf(cluster)}");
+        CommandRun run = await RunAsync(cluster, WithKey(cluster, $"{revert} {advice}"));
         TestContext.Out.WriteLine($"{run.Output.Split('\n')[^2]} in {time.Elapsed.TotalSeconds:0.0} s");
 
         List<Order> stored = await orders.All().Select(record => record.Value).ToListAsync();
@@ -63,7 +63,7 @@ public sealed class ArchiveRevertTests
         await RunAsync(cluster, "compact --all");
         await UntilArchivedAsync(cluster, client);
         string undo = deleted.Error.Split("to undo this: loom ")[1].Split(" --endpoints")[0];
-        undo += $" --yes --backup-key-file {KeyOf(cluster)}";
+        undo = WithKey(cluster, $"{undo} --yes");
 
         await using TestNode other = await TestNode.StartAsync();
         CommandRun foreign = await CommandRun.OfAsync([.. undo.Split(' '), "--endpoints", other.Endpoint]);
@@ -102,6 +102,9 @@ public sealed class ArchiveRevertTests
     private static Order OrderOf(int id) => new(id, $"n{id}", new string('x', 100));
 
     private static string KeyOf(ProcessCluster cluster) => Path.Combine(cluster.Root, "backup.key");
+
+    private static string WithKey(ProcessCluster cluster, string advice) =>
+        advice.Replace("YOUR_KEY_FILE", KeyOf(cluster), StringComparison.Ordinal);
 
     private static string ArchiveOf(ProcessCluster cluster) => Path.Combine(cluster.Root, "archive");
 

@@ -90,6 +90,9 @@ internal sealed record MemberReport
     /// <summary>The place of the archive, or null unless there is one that has a base and keeps up with the writes.</summary>
     public string? CurrentArchive { get; set; }
 
+    /// <summary>Whether the member encrypts its archive, so that a reader needs the key file.</summary>
+    public bool IsArchiveEncrypted { get; set; }
+
     /// <summary>The earliest time from which the archive leads to the present, or null if there is none.</summary>
     public DateTimeOffset? ArchivedFrom { get; set; }
 

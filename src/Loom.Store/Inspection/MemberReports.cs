@@ -48,6 +48,7 @@ internal static class MemberReports
             ArchivedFrom = status.Archive?.From,
             CurrentArchive =
                 status.Archive is { From: not null } archive && archive.Warning() is null ? archive.Place : null,
+            IsArchiveEncrypted = status.Archive is { IsEncrypted: true },
             QuotaBytes = status.QuotaBytes,
             DiskFreeBytes = status.DiskFreeBytes,
             ReadLeaseMilliseconds = (long)cluster.ReadLeaseDuration.TotalMilliseconds,

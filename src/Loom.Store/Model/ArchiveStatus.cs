@@ -9,6 +9,9 @@ internal sealed record ArchiveStatus
     /// <summary>The folder or the URL.</summary>
     public string Place { get; init; } = "";
 
+    /// <summary>Whether this member has a key file, with which it encrypts what it writes there.</summary>
+    public bool IsEncrypted { get; init; }
+
     /// <summary>The name of the member that writes the archive, or null if none does.</summary>
     public string? Writer { get; init; }
 

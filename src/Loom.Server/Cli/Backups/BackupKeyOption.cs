@@ -18,13 +18,17 @@ internal sealed class BackupKeyOption
         command.Options.Add(option);
     }
 
+    /// <summary>Returns the path of the key file that the option's variable names, or null if that is not set.</summary>
+    public static string? FromEnvironment(CommandSession session) =>
+        Shell.ContextChoice.Text(session.Context.Environment[Variable]);
+
     /// <summary>
     /// Returns the path of the key file, or null if neither the option nor its variable is given. An empty option is
     /// refused, so that an unset variable in a script does not turn encryption off.
     /// </summary>
     public string? Path(ParseResult parsed, CommandSession session) =>
         parsed.GetValue(option) is var path and not ""
-            ? path ?? Shell.ContextChoice.Text(session.Context.Environment[Variable])
+            ? path ?? FromEnvironment(session)
             : throw CommandException.Usage("--backup-key-file is empty", "name a key file");
 
     /// <summary>

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Loom.Platform;
 using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Diagnosis;
@@ -149,13 +148,12 @@ internal sealed class RevertCommand(
 
     private async Task<CommandException> HistoryIsGoneAsync(string problem)
     {
-        string? archive = (await ReportCalls.ReadAsync(session.Client)).CurrentArchive;
+        string? archive = UndoReach.ArchiveFlags(await ReportCalls.ReadAsync(session.Client), session);
         string fix = (backup, archive) switch
         {
             (not null, _) =>
                 "name an end of the mistake that the backup or the history has, or leave it out and add --deletes",
-            (_, not null) =>
-                $"to read the older changes from the cluster's archive, add: --backup {ShellWord.Of(archive)}",
+            (_, not null) => $"to read the older changes from the cluster's archive, add: {archive}",
             _ =>
                 "an older state is only in a backup: add --backup with its place. loom events shows whether the history has given way to the quota or to memory",
         };

@@ -1,5 +1,6 @@
 using Loom.Core.Records;
 using Loom.Platform;
+using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Store.Apply;
 using Loom.Store.Inspection;
@@ -44,12 +45,21 @@ internal static class UndoReach
             return "";
         }
 
-        return status.CurrentArchive is { } place
-            ? $" --backup {ShellWord.Of(place)}"
+        return ArchiveFlags(status, session) is { } flags
+            ? $" {flags}"
             : throw CommandException.Failure(
                 $"nothing was deleted: this delete could not be undone, because its history would not fit into {limit}, and no archive is up to date",
-                $"to delete for good, add {Flag}. To keep a way back, first raise that limit, or run: loom backup save FILE"
+                $"to delete for good, add {Flag}. To keep a way back, first raise that limit, or save a backup before you add {Flag}: loom backup save FILE"
             );
+    }
+
+    /// <summary>Returns the flags with which a revert reads the cluster's archive, or null if none is up to date.</summary>
+    /// <remarks>Only root may see the path of a member's key file, so the operator fills that in.</remarks>
+    public static string? ArchiveFlags(MemberReport status, CommandSession session)
+    {
+        bool lacksKey = status.IsArchiveEncrypted && BackupKeyOption.FromEnvironment(session) is null;
+        string key = lacksKey ? " --backup-key-file YOUR_KEY_FILE" : "";
+        return status.CurrentArchive is { } place ? $"--backup {ShellWord.Of(place)}{key}" : null;
     }
 
     /// <summary>Returns whether a delete may work although its check has failed, as for a user who may only write.</summary>

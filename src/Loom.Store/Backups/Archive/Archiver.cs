@@ -104,6 +104,7 @@ internal sealed class Archiver : IAsyncDisposable
         return status with
         {
             Place = context.Storage.Location,
+            IsEncrypted = !string.IsNullOrEmpty(context.Replica.Options.BackupKeyFile),
             UnarchivedSeconds = Stopwatch.GetElapsedTime(Volatile.Read(ref safeAt)).TotalSeconds,
             IsWriting =
                 isCandidate
