@@ -116,13 +116,20 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
         ];
     }
 
-    private static Markup Totals(DemoView picture) =>
-        new(
+    private static Markup Totals(DemoView picture)
+    {
+        string rates = picture.HasTrafficEnded
+            ? "the traffic has ended"
+            : FormattableString.Invariant(
+                $"writes [bold]{picture.WritesPerSecond:0}/s[/]  local reads [bold]{picture.ReadsPerSecond:0}/s[/]"
+            );
+        return new(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{picture.Elapsed.TotalSeconds, 5:0.0} s  [bold]{Markup.Escape(picture.Phase)}[/]{(picture.Paused ? "  [yellow]paused[/]" : "")}\nwrites [bold]{picture.WritesPerSecond:0}/s[/]  local reads [bold]{picture.ReadsPerSecond:0}/s[/]  acknowledged [bold]{picture.Acknowledged}[/]  longest pause [bold]{picture.LongestPauseMilliseconds:0} ms[/]  lost writes [bold](audit at the end)[/]"
+                $"{picture.Elapsed.TotalSeconds, 5:0.0} s  [bold]{Markup.Escape(picture.Phase)}[/]{(picture.Paused ? "  [yellow]paused[/]" : "")}\n{rates}  acknowledged [bold]{picture.Acknowledged}[/]  longest pause [bold]{picture.LongestPauseMilliseconds:0} ms[/]  lost writes [bold](audit at the end)[/]"
             )
         );
+    }
 
     private Markup Events()
     {
