@@ -16,6 +16,8 @@ internal static class Stores
         ?? throw new InvalidOperationException(
             (name is null ? host.GetService<ILoomStore>() : host.GetKeyedService<ILoomStore>(name)) is LoomClient
                 ? "This store is a client, and has no replica to serve. For its readiness, call app.MapHealthChecks(\"/readyz\")."
-                : $"The host has no such store to serve. Call builder.Services.{CallOf(name)} before builder.Build()."
+            : name is ['/', ..]
+                ? $"\"{name}\" looks like a path, but this argument names a store of AddKeyedLoom. Loom's paths are fixed, so leave it out, as in app.MapLoom()."
+            : $"The host has no such store to serve. Call builder.Services.{CallOf(name)} before builder.Build()."
         );
 }

@@ -106,8 +106,8 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
     /// </remarks>
     /// <param name="limit">The maximum number of records, from 1 to 10,000. A page also ends when its values have
     /// reached 32 MiB.</param>
-    /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.NextCursor"/> of the page before, or null for the first
-    /// page.</param>
+    /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.NextCursor"/> of the page before. For the first page
+    /// it is null, or empty as an unset parameter of a URL is.</param>
     /// <param name="cancellationToken">Stops the call.</param>
     /// <exception cref="ArgumentException">The cursor is damaged, or lies outside this query.</exception>
     public async ValueTask<LoomPage<TKey, TValue>> ToPageAsync(
@@ -120,7 +120,7 @@ public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, 
         ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, MaxPageRecords);
         Selection<TKey, TValue> rest = selection with { Reader = selection.Reader.Pinned().AsAt(cursor) };
         PageCursor cursors = new(rest.Prefix, rest.IsDescending);
-        if (cursor is not null)
+        if (!string.IsNullOrEmpty(cursor))
         {
             byte[] before = cursors.Parse(cursor, rest.Range);
             rest = rest with { Range = Scan.Behind(rest.Range, before, rest.IsDescending) };

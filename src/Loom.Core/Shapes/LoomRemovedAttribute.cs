@@ -4,7 +4,8 @@ namespace Loom;
 
 /// <summary>
 /// Declares that a stored class no longer has a member, or an enum a value, or a base class a derived type. Without it, Loom
-/// cannot tell a removal from a rename, and refuses the class with <see cref="LoomErrorCode.ShapeMismatch"/>.
+/// cannot tell a removal from a rename, and refuses a class that also has a newer member with
+/// <see cref="LoomErrorCode.ShapeMismatch"/>. A class that only lacks members may pass as an earlier version of itself.
 /// </summary>
 /// <remarks>
 /// The attribute deletes nothing. Updates keep the stored values of a removed member, so a rollback finds them. A record loses them

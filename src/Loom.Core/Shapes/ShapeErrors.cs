@@ -119,7 +119,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     public LoomException NoDefault(SharedPlace place, MemberShape member) =>
         Refuse(
             $"may have records without {NameOf(place, member)}, and that member has no constant default. They would fail, or get another value at each read",
-            $"Give it one, such as `= default`, in its declaration and without `required`. Set a new id or the time where you create the object. A fixed date, or a number that looks like a Unix time, also needs [DefaultValue]. Or {Convert}"
+            $"Give it one, such as `= default`, in its declaration and without `required`. If the constructor sets it, declare the same value. Set a new id or the time where you create the object. A fixed date, or a number that looks like a Unix time, also needs [DefaultValue]. Or {Convert}"
         );
 
     public LoomException OtherDefault(SharedPlace place, MemberShape member, string stored) =>

@@ -191,6 +191,7 @@ internal sealed class MapLoomTests
         await using WebMember bare = new();
         bare.AddLoom();
         Refuses(() => bare.App.MapLoom(), "AddLoom(…).AddClientEndpoint()");
+        Refuses(() => bare.App.MapLoom("/loom"), "leave it out, as in app.MapLoom()");
         Refuses(() => bare.App.MapLoomProbes("orders"), "AddKeyedLoom(\"orders\", …)");
 
         await using WebMember wrong = new();

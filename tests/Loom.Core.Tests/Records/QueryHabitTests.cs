@@ -94,6 +94,7 @@ internal sealed class QueryHabitTests
 
         await Assert.ThatAsync(async () => await map.All().ToPageAsync(1, cursor), Throws.ArgumentException);
         Assert.That((await map.All().Descending().ToPageAsync(1, cursor)).Items[0].Key, Is.EqualTo(1));
+        Assert.That((await map.All().ToPageAsync(1, cursor: "")).Items[0].Key, Is.EqualTo(1), "empty is no cursor");
     }
 
     [Test]
