@@ -92,6 +92,26 @@ internal sealed class JobMistakeTests
         Assert.That(done.GetPayload<Mail>, Throws.InvalidOperationException);
     }
 
+    [Test]
+    public async Task A_result_is_not_read_by_a_type_that_has_renamed_its_member()
+    {
+        await using SuiteStore test = new();
+        JobQueue jobs = new(test.Store, "q");
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        await jobs.EnqueueAsync(ToAnn, new() { Id = "j" });
+        JobContext job = await worker.NextAsync();
+        job.SetResult(ToAnn);
+        await job.CompleteAsync();
+
+        JobDetails done = (await jobs.WaitForCompletionAsync("j"))!;
+
+        Assert.That(done.GetResult<Mail>(), Is.EqualTo(ToAnn));
+        Assert.That(
+            done.GetResult<RenamedMail>,
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("lacks the member 'To'")
+        );
+    }
+
     /// <summary>A delay needs the cluster's date, for which a new client has to wait.</summary>
     [Test]
     public async Task A_direct_enqueue_that_a_transaction_does_not_await_is_refused()

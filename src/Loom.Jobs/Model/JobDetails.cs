@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Loom.Core.Model;
-using Loom.Core.Records;
 
 namespace Loom.Jobs;
 
@@ -47,7 +46,9 @@ public sealed record JobDetails : ILoomResult
     /// <exception cref="InvalidOperationException">
     /// The job is not done. The message has its state and its last error.
     /// </exception>
-    /// <exception cref="LoomException">The result is no value of this type.</exception>
+    /// <exception cref="LoomException">
+    /// UnreadableRecord: the type cannot hold the whole result, as after a rename.
+    /// </exception>
     public T? GetResult<T>()
     {
         if (Info.State != JobState.Done)
@@ -57,7 +58,7 @@ public sealed record JobDetails : ILoomResult
             );
         }
 
-        return Result.IsEmpty ? default : StoreJson.Of<T>(JsonOptions).Read(Info.Id, Result);
+        return Result.IsEmpty ? default : JobValues.Read<T>($"The result of the job {Info.Id}", Result, JsonOptions);
     }
 
     /// <summary>Compares all properties, and the bytes by their contents.</summary>
