@@ -90,6 +90,50 @@ internal sealed class MissingAwaitTests
     }
 
     /// <summary>
+    /// The commit waits 10 s for the helper. If the function blocks too, the helper has not waited for its turn.
+    /// </summary>
+    [Test]
+    [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
+    public async Task A_forgotten_helper_that_stays_blocked_fails_the_commit([Values] bool functionBlocks)
+    {
+        await using LoomStore inner = ImmediateNode.OpenStore(out _);
+        SlowReads store = new(inner);
+        using SemaphoreSlim hasRead = new(0);
+        using SemaphoreSlim mayGoOn = new(0);
+        Task forgotten = null!;
+
+        Task commit = store.CommitAsync(async t =>
+        {
+            forgotten = MoveAsync(t);
+            store.Response.SetResult();
+            if (functionBlocks)
+            {
+                hasRead.Wait();
+            }
+            else
+            {
+                await hasRead.WaitAsync();
+            }
+        });
+        await commit.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        mayGoOn.Release();
+
+        await Assert.ThatAsync(() => commit, Throws.InvalidOperationException.With.Message.Contains("missing await"));
+        await Assert.ThatAsync(() => forgotten, Throws.InvalidOperationException);
+        Assert.That(inner.RawKeys("ann"), Is.Empty);
+
+        async Task MoveAsync(LoomTransaction t)
+        {
+            t.Put("ann", -80);
+            await t.GetAsync<int>("rate").ConfigureAwait(false);
+            hasRead.Release();
+            mayGoOn.Wait();
+            t.Put("bob", 80);
+        }
+    }
+
+    /// <summary>
     /// An await first asks whether its task is complete, and then registers its continuation. If the task completes in
     /// between, .NET runs that continuation on another thread, where it would race with the commit.
     /// </summary>
