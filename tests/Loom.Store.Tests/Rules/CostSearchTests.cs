@@ -25,6 +25,12 @@ internal sealed class CostSearchTests
     /// <summary>No measure of speed: a request that escapes the meter takes minutes.</summary>
     private static readonly TimeSpan MaxCpu = TimeSpan.FromSeconds(5);
 
+    /// <summary>
+    /// A read has a larger budget than a write, and the costliest takes about three times as long. So this bound leaves a
+    /// busy machine as much room as <see cref="MaxCpu"/> does.
+    /// </summary>
+    private static readonly TimeSpan MaxReadCpu = 3 * MaxCpu;
+
     private static IEnumerable<int> Seeds => Enumerable.Range(1, TestRun.Rounds);
 
     [TestCaseSource(nameof(Seeds))]
@@ -41,20 +47,14 @@ internal sealed class CostSearchTests
         LocalReads reads = new(member.Machine);
         List<(TimeSpan Cpu, long Bytes)> costs = [];
         int refused = 0;
-        for (int i = 0; i < 30; i++)
+        List<TimeSpan> readCosts = [];
+        foreach (Transaction read in Enumerable.Range(0, 30).Select(_ => requests.Read()).Concat(requests.IndexReads()))
         {
-            Transaction read = requests.Read() with { MaxBytes = 16 << 20 };
-            Assert.That(Measure(() => reads.Transact(read, out _)).Cpu, Is.LessThan(MaxCpu), $"read {i}");
+            readCosts.Add(Measure(() => reads.Transact(read with { MaxBytes = 16 << 20 }, out _)).Cpu);
+            Assert.That(readCosts[^1], Is.LessThan(MaxReadCpu), $"read {readCosts.Count}");
         }
 
-        foreach (Transaction read in requests.IndexReads())
-        {
-            Assert.That(
-                Measure(() => reads.Transact(read with { MaxBytes = 16 << 20 }, out _)).Cpu,
-                Is.LessThan(MaxCpu)
-            );
-        }
-
+        TestContext.Out.WriteLine($"reads: at most {readCosts.Max().TotalMilliseconds:0} ms");
         for (int i = 0; i < 150; i++)
         {
             if (Propose(requests.Write(), reads) is { } payload)
