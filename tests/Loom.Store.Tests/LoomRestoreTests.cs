@@ -248,7 +248,12 @@ internal sealed class LoomRestoreTests
     }
 
     private LoomOptions One(string name) =>
-        new() { DataDirectory = Path.Combine(root, name), RecordMemoryBytes = 16 << 20 };
+        new()
+        {
+            DataDirectory = Path.Combine(root, name),
+            RecordMemoryBytes = 16 << 20,
+            RequestTimeout = Wait.Timeout,
+        };
 
     private static Task<LoomStore> OpenAsync(LoomOptions options) => LoomStore.OpenAsync(options);
 

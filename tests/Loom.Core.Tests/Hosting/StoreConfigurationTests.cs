@@ -198,7 +198,7 @@ internal sealed class StoreConfigurationTests
         string directory = Path.Combine(Path.GetTempPath(), "loom-host-" + Guid.NewGuid().ToString("N"));
         try
         {
-            await using (LoomStore before = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory }))
+            await using (LoomStore before = await LoomStore.OpenAsync(TestOptions.In(directory)))
             {
                 await PutAsync(before, "config/Rates/Max", "7");
             }

@@ -39,6 +39,7 @@ internal abstract class BackupFolderTest
             ArchivePace = Fast,
             BackupDirectory = Folder,
             BackupKeyFile = KeyFile,
+            RequestTimeout = Wait.Timeout,
         };
 
     protected string[] Names() =>

@@ -116,5 +116,13 @@ internal sealed class ClusterEventsTests
             events => string.Join('\n', events)
         );
 
-    private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(new() { DataDirectory = root, PasswordCost = 4 });
+    private Task<LoomStore> OpenAsync() =>
+        LoomStore.OpenAsync(
+            new()
+            {
+                DataDirectory = root,
+                PasswordCost = 4,
+                RequestTimeout = Wait.Timeout,
+            }
+        );
 }

@@ -15,7 +15,12 @@ internal sealed class BlockedLoggerTests
         string directory = Directory.CreateTempSubdirectory("loom-logger-").FullName;
         await using (
             LoomStore store = await LoomStore.OpenAsync(
-                new LoomOptions { DataDirectory = directory, LoggerFactory = log }
+                new LoomOptions
+                {
+                    DataDirectory = directory,
+                    LoggerFactory = log,
+                    RequestTimeout = Wait.Timeout,
+                }
             )
         )
         {

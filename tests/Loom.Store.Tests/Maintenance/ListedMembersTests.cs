@@ -38,7 +38,12 @@ internal sealed class ListedMembersTests
         foreach (string name in Names)
         {
             await using LoomStore alone = await LoomStore.OpenAsync(
-                new LoomOptions { Name = name, DataDirectory = layout.DirectoryOf(name) }
+                new LoomOptions
+                {
+                    Name = name,
+                    DataDirectory = layout.DirectoryOf(name),
+                    RequestTimeout = Wait.Timeout,
+                }
             );
             await alone.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
             if (name == "n1")

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Reads;
@@ -14,7 +15,14 @@ internal sealed class TryGetTests
     public async Task OpenAsync()
     {
         root = Directory.CreateTempSubdirectory("loom-get-").FullName;
-        store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root, MaxRequestBytes = 4 << 20 });
+        store = await LoomStore.OpenAsync(
+            new LoomOptions
+            {
+                DataDirectory = root,
+                MaxRequestBytes = 4 << 20,
+                RequestTimeout = Wait.Timeout,
+            }
+        );
     }
 
     [TearDown]

@@ -209,7 +209,13 @@ internal sealed class AuthRestartTests
         return kind.StartClusterAsync(layout);
     }
 
-    private LoomOptions One(string name) => new() { DataDirectory = Path.Combine(root, name), PasswordCost = 4 };
+    private LoomOptions One(string name) =>
+        new()
+        {
+            DataDirectory = Path.Combine(root, name),
+            PasswordCost = 4,
+            RequestTimeout = Wait.Timeout,
+        };
 
     private static async Task FillAsync(LoomStore store)
     {

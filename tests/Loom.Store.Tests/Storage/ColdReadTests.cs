@@ -36,7 +36,14 @@ internal sealed class ColdReadTests
     public async Task OpenAsync()
     {
         directory = Directory.CreateTempSubdirectory("loom-cold-").FullName;
-        store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory, RecordMemoryBytes = 16 << 20 });
+        store = await LoomStore.OpenAsync(
+            new LoomOptions
+            {
+                DataDirectory = directory,
+                RecordMemoryBytes = 16 << 20,
+                RequestTimeout = Wait.Timeout,
+            }
+        );
         await store.PutAsync("cold", 7);
         for (int i = 0; i < 24; i++)
         {
