@@ -13,7 +13,9 @@ internal sealed class OwnStorageTests : BackupFolderTest
     public async Task The_sample_of_the_page_saves_and_restores()
     {
         string emptyDirectory = Path.Combine(Root, "restored");
-        await using LoomStore store = await LoomStore.OpenAsync(TestOptions.In(Path.Combine(Root, "data")));
+        await using LoomStore store = await LoomStore.OpenAsync(
+            new LoomOptions { DataDirectory = Path.Combine(Root, "data") }
+        );
         await store.PutAsync("a", "1");
 
         // sample: own-storage-use
@@ -24,7 +26,7 @@ internal sealed class OwnStorageTests : BackupFolderTest
         }
 
         IReadOnlyList<LoomBackupFile> backups = await LoomBackup.ListAsync(storage);
-        LoomOptions member = TestOptions.In(emptyDirectory);
+        LoomOptions member = new() { DataDirectory = emptyDirectory };
         await LoomBackup.RestoreAsync(storage, backups[^1].Name, member);
         await using LoomStore restored = await LoomStore.OpenAsync(member);
         // end
