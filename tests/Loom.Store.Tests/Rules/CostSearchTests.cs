@@ -25,12 +25,6 @@ internal sealed class CostSearchTests
     /// <summary>No measure of speed: a request that escapes the meter takes minutes.</summary>
     private static readonly TimeSpan MaxCpu = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// A read has a larger budget than a write, and the costliest takes about three times as long. So this bound leaves a
-    /// busy machine as much room as <see cref="MaxCpu"/> does.
-    /// </summary>
-    private static readonly TimeSpan MaxReadCpu = 3 * MaxCpu;
-
     private static IEnumerable<int> Seeds => Enumerable.Range(1, TestRun.Rounds);
 
     [TestCaseSource(nameof(Seeds))]
@@ -51,7 +45,7 @@ internal sealed class CostSearchTests
         foreach (Transaction read in Enumerable.Range(0, 30).Select(_ => requests.Read()).Concat(requests.IndexReads()))
         {
             readCosts.Add(Measure(() => reads.Transact(read with { MaxBytes = 16 << 20 }, out _)).Cpu);
-            Assert.That(readCosts[^1], Is.LessThan(MaxReadCpu), $"read {readCosts.Count}");
+            Assert.That(readCosts[^1], Is.LessThan(MaxCpu), $"read {readCosts.Count}");
         }
 
         TestContext.Out.WriteLine($"reads: at most {readCosts.Max().TotalMilliseconds:0} ms");
