@@ -28,7 +28,6 @@ public sealed class EraseTests
                 Seeds = [cluster["east"].PeerUrl],
                 ClusterToken = ProcessCluster.Token,
                 Datacenter = "east",
-                RequestTimeout = Wait.Timeout,
             }
         );
         await observer.PutAsync("kept", "stays");
@@ -85,7 +84,7 @@ public sealed class EraseTests
         string directory = Directory.CreateTempSubdirectory("loom-erase-").FullName;
         try
         {
-            await using (LoomStore store = await LoomStore.OpenAsync(TestOptions.In(directory)))
+            await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory }))
             {
                 await store.PutAsync(Key, Value);
                 await store.DeleteAsync(Key);
@@ -101,7 +100,7 @@ public sealed class EraseTests
                 Assert.That(old.KeyValues.Single().Value.ToArray(), Is.EqualTo("old"u8.ToArray()));
             }
 
-            await using LoomStore again = await LoomStore.OpenAsync(TestOptions.In(directory));
+            await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
             Assert.That((await again.GetAsync("a"))!.Value.ToArray(), Is.EqualTo("new"u8.ToArray()));
             Assert.That(await again.GetAsync(Key), Is.Null);
         }

@@ -90,7 +90,7 @@ internal sealed class FeatureGateTests
     public async Task A_new_cluster_has_the_newest_level_and_an_upgraded_or_restored_one_keeps_its_own()
     {
         DirectoryInfo root = Directory.CreateTempSubdirectory("loom-level-");
-        LoomOptions At(string name) => TestOptions.In(Path.Combine(root.FullName, name));
+        LoomOptions At(string name) => new() { DataDirectory = Path.Combine(root.FullName, name) };
         string backup = Path.Combine(root.FullName, "backup");
         await using (LoomStore fresh = await LoomStore.OpenAsync(At("new")))
         {

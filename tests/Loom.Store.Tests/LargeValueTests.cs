@@ -60,12 +60,7 @@ internal sealed class LargeValueTests
         await RequireAsync(cluster.Running, at);
         await cluster.StopAsync(cluster.Names);
 
-        LoomOptions one = new()
-        {
-            Name = "new",
-            DataDirectory = cluster.At("new"),
-            RequestTimeout = Wait.Timeout,
-        };
+        LoomOptions one = new() { Name = "new", DataDirectory = cluster.At("new") };
         await LoomBackup.RestoreAsync(backup, one);
         await using LoomStore restored = await LoomStore.OpenAsync(one);
         await RequireAsync([restored], default);

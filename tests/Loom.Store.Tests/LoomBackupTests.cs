@@ -138,7 +138,7 @@ internal sealed class LoomBackupTests
     public async Task A_backup_while_writes_go_on_is_the_state_at_its_revision()
     {
         string data = Path.Combine(root, "data");
-        await using LoomStore store = await LoomStore.OpenAsync(TestOptions.In(data));
+        await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
         for (int i = 0; i < 200; i++)
         {
             await store.PutAsync(Encoding.ASCII.GetBytes($"old-{i:d4}"), new byte[3000]);
@@ -168,7 +168,9 @@ internal sealed class LoomBackupTests
     [Test]
     public async Task Two_at_a_time_and_a_place_is_free_again_when_one_ends()
     {
-        await using LoomStore store = await LoomStore.OpenAsync(TestOptions.In(Path.Combine(root, "data")));
+        await using LoomStore store = await LoomStore.OpenAsync(
+            new LoomOptions { DataDirectory = Path.Combine(root, "data") }
+        );
         await store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
         LoomBackupStream first = (LoomBackupStream)await store.Maintenance.OpenBackupAsync(),
             second = (LoomBackupStream)await store.Maintenance.OpenBackupAsync();

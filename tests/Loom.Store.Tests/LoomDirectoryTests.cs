@@ -62,7 +62,7 @@ internal sealed class LoomDirectoryTests
             await LoomBackup.SaveAsync(archive, file);
         }
 
-        await LoomBackup.RestoreAsync(file, TestOptions.In(Path.Combine(root, "restored")));
+        await LoomBackup.RestoreAsync(file, new LoomOptions { DataDirectory = Path.Combine(root, "restored") });
         Assert.That(Modes(Path.Combine(root, "restored")), Is.All.EndsWith("UserExecute, UserWrite, UserRead"));
 
         const UnixFileMode chosen =
@@ -72,7 +72,7 @@ internal sealed class LoomDirectoryTests
             | UnixFileMode.GroupRead
             | UnixFileMode.GroupExecute;
         Directory.CreateDirectory(theirs, chosen);
-        await (await LoomStore.OpenAsync(TestOptions.In(theirs))).DisposeAsync();
+        await (await LoomStore.OpenAsync(new LoomOptions { DataDirectory = theirs })).DisposeAsync();
         Assert.That(File.GetUnixFileMode(theirs), Is.EqualTo(chosen));
         Assert.That(Modes(theirs).Skip(1), Is.Not.Empty.And.All.EndsWith("UserExecute, UserWrite, UserRead"));
     }
@@ -279,7 +279,7 @@ internal sealed class LoomDirectoryTests
                 .Select(i => store.PutAsync(Encoding.ASCII.GetBytes($"key-{i:d6}"), new byte[100 + i]))
         );
 
-    private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(TestOptions.In(data));
+    private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
 
     private async Task<bool> StartsAsync()
     {

@@ -496,13 +496,7 @@ internal sealed class LoomRecoveryTests
             cancellationToken
         );
 
-    private static LoomOptions At(string directory) =>
-        new()
-        {
-            DataDirectory = directory,
-            MaxRequestBytes = 4 << 20,
-            RequestTimeout = Wait.Timeout,
-        };
+    private static LoomOptions At(string directory) => new() { DataDirectory = directory, MaxRequestBytes = 4 << 20 };
 
     private static Task<LoomStore> OpenAsync(string directory) => LoomStore.OpenAsync(At(directory));
 

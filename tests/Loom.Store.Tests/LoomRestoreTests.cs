@@ -248,12 +248,7 @@ internal sealed class LoomRestoreTests
     }
 
     private LoomOptions One(string name) =>
-        new()
-        {
-            DataDirectory = Path.Combine(root, name),
-            RecordMemoryBytes = 16 << 20,
-            RequestTimeout = Wait.Timeout,
-        };
+        new() { DataDirectory = Path.Combine(root, name), RecordMemoryBytes = 16 << 20 };
 
     private static Task<LoomStore> OpenAsync(LoomOptions options) => LoomStore.OpenAsync(options);
 

@@ -85,12 +85,7 @@ internal sealed class RestartTests
     [Category(Tier.Slow)]
     public async Task A_store_that_died_goes_on_from_its_newest_checkpoint()
     {
-        LoomOptions options = new()
-        {
-            DataDirectory = Path.Combine(root, "live"),
-            SnapshotCount = 400,
-            RequestTimeout = Wait.Timeout,
-        };
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "live"), SnapshotCount = 400 };
         await using LoomStore live = await LoomStore.OpenAsync(options);
         long fourRounds = 0;
         for (int round = 0; round < 5; round++)
@@ -108,7 +103,9 @@ internal sealed class RestartTests
         long before = live.Status.Raft.CheckpointIndex;
         Assert.That(before, Is.GreaterThanOrEqualTo(fourRounds));
         Storage.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
-        await using LoomStore again = await LoomStore.OpenAsync(TestOptions.In(Path.Combine(root, "copy")));
+        await using LoomStore again = await LoomStore.OpenAsync(
+            new LoomOptions { DataDirectory = Path.Combine(root, "copy") }
+        );
         Assert.That(
             Enumerable
                 .Range(0, Keys / 3)
@@ -131,7 +128,7 @@ internal sealed class RestartTests
     public async Task A_store_opens_on_a_full_disk_with_what_goes_in()
     {
         const int Large = 60;
-        LoomOptions options = TestOptions.In(Path.Combine(root, "live"));
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "live") };
         await using LoomStore live = await LoomStore.OpenAsync(options);
         for (int i = 0; i < Large; i++)
         {
@@ -171,14 +168,14 @@ internal sealed class RestartTests
     [Category(Tier.Slow)]
     public async Task A_file_operation_that_fails_during_an_open_says_what_to_do([Values] bool inTheLog)
     {
-        LoomOptions options = TestOptions.In(Path.Combine(root, "live"));
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "live") };
         await using (LoomStore live = await LoomStore.OpenAsync(options))
         {
             await live.PutAsync(Key(0), Key(0));
             Storage.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
         }
 
-        options = TestOptions.In(Path.Combine(root, "copy"));
+        options = new() { DataDirectory = Path.Combine(root, "copy") };
         if (inTheLog)
         {
             Directory.CreateDirectory(Path.Combine(options.DataDirectory, "raft", "0000000000000003.log"));
@@ -200,14 +197,14 @@ internal sealed class RestartTests
     [Category(Tier.Slow)]
     public async Task A_store_opens_again_in_a_directory_whose_path_has_doubled_separators()
     {
-        LoomOptions options = TestOptions.In(root + "///live");
+        LoomOptions options = new() { DataDirectory = root + "///live" };
         await using (LoomStore first = await LoomStore.OpenAsync(options))
         {
             await first.PutAsync(Key(0), Key(1));
             Storage.CheckpointDirectory.CopyAtRest(Path.Combine(root, "live"), Path.Combine(root, "copy"));
         }
 
-        await using LoomStore again = await LoomStore.OpenAsync(TestOptions.In(root + "///copy"));
+        await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root + "///copy" });
         Assert.That(again.Get(Key(0))?.Value.ToArray(), Is.EqualTo(Key(1)));
     }
 
@@ -223,7 +220,6 @@ internal sealed class RestartTests
             DataDirectory = Path.Combine(root, "live"),
             BeforeAllocateRecords = end =>
                 _ = Volatile.Read(ref broken) ? throw new IOException("Input/output error", 5) : end,
-            RequestTimeout = Wait.Timeout,
         };
         LoomStore store = await LoomStore.OpenAsync(options);
         await store.PutAsync(Key(0), Key(0));
@@ -260,7 +256,7 @@ internal sealed class RestartTests
     [Category(Tier.Slow)]
     public async Task A_store_that_was_closed_has_nothing_to_replay()
     {
-        LoomOptions options = TestOptions.In(Path.Combine(root, "live"));
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "live") };
         long last;
         await using (LoomStore first = await LoomStore.OpenAsync(options))
         {

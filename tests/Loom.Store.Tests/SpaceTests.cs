@@ -25,7 +25,7 @@ internal sealed class SpaceTests
     public async Task The_files_of_an_idle_store_shrink_after_a_compaction()
     {
         HashResult hash;
-        await using (LoomStore store = await LoomStore.OpenAsync(TestOptions.In(root)))
+        await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }))
         {
             await FillAsync(store);
             await store.Maintenance.CompactAsync(store.Status.Revision);
@@ -40,7 +40,7 @@ internal sealed class SpaceTests
             hash = await store.Maintenance.ComputeHashAsync();
         }
 
-        await using LoomStore again = await LoomStore.OpenAsync(TestOptions.In(root));
+        await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
         Assert.That(await again.Maintenance.ComputeHashAsync(), Is.EqualTo(hash));
         Assert.That(again.Get(Key(Keys - 1))!.Version, Is.EqualTo(5));
     }
@@ -53,7 +53,7 @@ internal sealed class SpaceTests
     public async Task The_files_of_an_idle_store_shrink_after_a_restart_too()
     {
         HashResult hash;
-        await using (LoomStore store = await LoomStore.OpenAsync(TestOptions.In(root)))
+        await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }))
         {
             await FillAsync(store);
             hash = await store.Maintenance.ComputeHashAsync();
@@ -61,7 +61,7 @@ internal sealed class SpaceTests
         }
 
         Assert.That(RecordBytes(), Is.GreaterThan(3L * Keys * Bytes));
-        await using LoomStore again = await LoomStore.OpenAsync(TestOptions.In(root));
+        await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
         Assert.That(RecordBytes, Is.LessThanOrEqualTo(Enough).After(60_000, 100));
         Assert.That(again.Status.Revision, Is.EqualTo(hash.Revision));
         Assert.That(again.Get(Key(Keys - 1))!.Version, Is.EqualTo(5));

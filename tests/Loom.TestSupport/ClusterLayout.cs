@@ -50,19 +50,15 @@ internal sealed class ClusterLayout : IDisposable
     /// <summary>Returns the host and port at which a member can listen for clients.</summary>
     public string EndpointOf(string name) => $"127.0.0.1:{clientPorts.GetOrAdd(name, _ => FreePorts.Take())}";
 
-    /// <summary>
-    /// Sets the name, the data directory and the list of members in the options of one member. It also sets a long
-    /// request timeout, because on a busy machine the first election and the first write can outlast the default.
-    /// </summary>
+    /// <summary>Sets the name, the data directory and the list of members in the options of one member.</summary>
     public void Configure(LoomOptions options, string name)
     {
         options.Name = name;
         options.DataDirectory = DirectoryOf(name);
         options.InitialCluster = Members;
-        options.RequestTimeout = TimeSpan.FromMinutes(1);
     }
 
-    /// <summary>Returns the name, the data directory and the list of members as command-line settings.</summary>
+    /// <summary>Returns what <see cref="Configure"/> sets, as command-line settings of an application.</summary>
     public string[] SettingsOf(string name) =>
         [$"Loom:Name={name}", $"Loom:DataDirectory={DirectoryOf(name)}", $"Loom:InitialCluster={InitialCluster}"];
 

@@ -20,7 +20,7 @@ internal class StoreKind(Action<LoomOptions>? configure = null) : MemberKind<Loo
 
     protected LoomOptions OptionsOf(ClusterLayout layout, string name)
     {
-        LoomOptions options = new();
+        LoomOptions options = new() { RequestTimeout = TimeSpan.FromMinutes(1) };
         layout.Configure(options, name);
         configure?.Invoke(options);
         return options;

@@ -21,7 +21,7 @@ internal sealed class WatchSessionTests
         string directory = Directory.CreateTempSubdirectory("loom-session-").FullName;
         try
         {
-            await using LoomStore store = await LoomStore.OpenAsync(TestOptions.In(directory));
+            await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
             await using LoomWatchStream watches = store.OpenWatches();
             using CancellationTokenSource ending = new();
             EndingWriter writer = new(ending);

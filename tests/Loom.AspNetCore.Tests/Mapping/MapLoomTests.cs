@@ -110,12 +110,7 @@ internal sealed class MapLoomTests
     public async Task The_users_of_the_store_protect_the_api_and_end_the_warning()
     {
         await using WebMember member = new(EveryAddress, Trusted, "Loom:PasswordCost=4");
-        LoomOptions before = new()
-        {
-            DataDirectory = Path.Combine(member.Folder, "data"),
-            PasswordCost = 4,
-            RequestTimeout = Wait.Timeout,
-        };
+        LoomOptions before = new() { DataDirectory = Path.Combine(member.Folder, "data"), PasswordCost = 4 };
         await using (LoomStore store = await LoomStore.OpenAsync(before))
         {
             await store.Auth.AddUserAsync("root", "secret");

@@ -15,7 +15,9 @@ internal sealed class OverlappedStartTests
     public async Task An_application_lives_and_is_not_ready_until_the_old_process_has_released_the_directory()
     {
         await using WebMember member = new();
-        await using LoomStore old = await LoomStore.OpenAsync(TestOptions.In(Path.Combine(member.Folder, "data")));
+        await using LoomStore old = await LoomStore.OpenAsync(
+            new LoomOptions { DataDirectory = Path.Combine(member.Folder, "data") }
+        );
         await old.PutAsync("k"u8.ToArray(), "from the old one"u8.ToArray());
         member.AddLoom().AddClientEndpoint();
         member.App.MapLoom();

@@ -63,7 +63,6 @@ internal sealed partial class MetricsTests
                     Name = name,
                     DataDirectory = directory,
                     InitialCluster = [],
-                    RequestTimeout = Wait.Timeout,
                 }
             )
         )
@@ -209,8 +208,8 @@ internal sealed partial class MetricsTests
     public async Task Two_stores_with_the_same_name_in_one_process_have_their_own_readings()
     {
         string root = Directory.CreateTempSubdirectory("loom-metrics-").FullName;
-        await using (LoomStore one = await LoomStore.OpenAsync(TestOptions.In(root + "/1")))
-        await using (LoomStore two = await LoomStore.OpenAsync(TestOptions.In(root + "/2")))
+        await using (LoomStore one = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root + "/1" }))
+        await using (LoomStore two = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root + "/2" }))
         {
             using MeterReadings readings = new(root + "/1");
             PrometheusText text = new();

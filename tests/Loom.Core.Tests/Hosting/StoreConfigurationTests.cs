@@ -198,7 +198,7 @@ internal sealed class StoreConfigurationTests
         string directory = Path.Combine(Path.GetTempPath(), "loom-host-" + Guid.NewGuid().ToString("N"));
         try
         {
-            await using (LoomStore before = await LoomStore.OpenAsync(TestOptions.In(directory)))
+            await using (LoomStore before = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory }))
             {
                 await PutAsync(before, "config/Rates/Max", "7");
             }
@@ -261,6 +261,9 @@ internal sealed class StoreConfigurationTests
         LoomOptions second = new();
         layout.Configure(second, "b");
         await using LoomStore other = await LoomStore.OpenAsync(second);
+
+        // Otherwise the timeout of the put would have to cover the formation and the first election too.
+        await Wait.UntilAsync(() => !other.Status.Raft.Leader.IsNone);
         await PutAsync(other, "config/Rates/Max", "7");
         await Wait.UntilAsync(() => builder.Configuration["Rates:Max"] == "7");
         await Wait.UntilAsync(() =>

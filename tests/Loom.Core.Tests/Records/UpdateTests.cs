@@ -20,7 +20,7 @@ internal sealed class UpdateTests
         string directory = Directory.CreateTempSubdirectory("loom-typed-").FullName;
         try
         {
-            await using LoomStore store = await LoomStore.OpenAsync(TestOptions.In(directory));
+            await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
             await store.PutAsync("count", 0);
             int transactions = 0;
             long firstEntry = store.Status.Raft.LastIndex;

@@ -12,7 +12,7 @@ public sealed class ShortWaitTests
     public async Task A_job_stays_through_short_delays_unless_a_limit_counts_its_claim([Values] bool isLimited)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("loom-test-");
-        await using (LoomStore store = await LoomStore.OpenAsync(TestOptions.In(folder.FullName)))
+        await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = folder.FullName }))
         {
             JobQueue jobs = store.Jobs("q");
             await jobs.SetConcurrencyLimitAsync(isLimited ? 1 : null);

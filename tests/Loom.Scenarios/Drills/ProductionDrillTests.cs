@@ -262,7 +262,7 @@ public sealed class ProductionDrillTests
             "--data-dir",
             directory
         );
-        await using LoomStore copy = await LoomStore.OpenAsync(TestOptions.In(directory));
+        await using LoomStore copy = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
         HashResult restored = await copy.Maintenance.ComputeHashAsync();
         string root = Path.Combine(site.Cluster.Root, "certs", "root");
         string original = Interop.Run(

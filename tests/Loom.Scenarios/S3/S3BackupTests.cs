@@ -102,7 +102,6 @@ public sealed class S3BackupTests
                     UpkeepRounds = 8,
                     DaySeconds = 1,
                 },
-                RequestTimeout = Wait.Timeout,
             }
         );
         await store.PutAsync("a", "1");
@@ -227,12 +226,7 @@ public sealed class S3BackupTests
     public async Task An_application_uses_its_own_client_and_a_bad_backup_leaves_nothing_behind()
     {
         LoomS3Storage storage = new("s3://backups/embedded", s3.Client);
-        LoomOptions options = new()
-        {
-            DataDirectory = Path.Combine(root, "embedded"),
-            BackupStorage = storage,
-            RequestTimeout = Wait.Timeout,
-        };
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "embedded"), BackupStorage = storage };
         await using LoomStore store = await LoomStore.OpenAsync(options);
         await store.PutAsync("a", "1");
         await Wait.UntilAsync(() => store.Replica.Archive!.From is not null);
@@ -256,7 +250,7 @@ public sealed class S3BackupTests
         LoomRestoreReport restored = await LoomBackup.RestoreAsync(
             storage,
             archive,
-            TestOptions.In(Path.Combine(root, "again"))
+            new LoomOptions { DataDirectory = Path.Combine(root, "again") }
         );
         Assert.That(restored.Backup.Hash, Is.EqualTo((await LoomBackup.TestRestoreAsync(storage, archive)).Hash));
 
@@ -322,7 +316,9 @@ public sealed class S3BackupTests
     [Test]
     public async Task A_server_that_cannot_copy_gets_the_tested_backup_once_more()
     {
-        await using LoomStore store = await LoomStore.OpenAsync(TestOptions.In(Path.Combine(root, "relayed")));
+        await using LoomStore store = await LoomStore.OpenAsync(
+            new LoomOptions { DataDirectory = Path.Combine(root, "relayed") }
+        );
         for (int i = 0; i < 17; i++)
         {
             await store.PutAsync(new[] { (byte)i }, RandomNumberGenerator.GetBytes(1 << 20));

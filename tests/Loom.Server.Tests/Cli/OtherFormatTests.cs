@@ -21,7 +21,7 @@ internal sealed class OtherFormatTests
     public async Task WriteDirectoryAndBackup()
     {
         root = Directory.CreateTempSubdirectory("loom-format-").FullName;
-        await using (LoomStore store = await LoomStore.OpenAsync(TestOptions.In(Data)))
+        await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = Data }))
         {
             await store.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
         }

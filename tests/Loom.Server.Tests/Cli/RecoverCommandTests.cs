@@ -258,7 +258,7 @@ internal sealed partial class RecoverCommandTests
         const int Records = 1000;
         string data = Path.Combine(root, "old"),
             made = Path.Combine(root, "new");
-        await using (LoomStore store = await LoomStore.OpenAsync(TestOptions.In(data)))
+        await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = data }))
         {
             foreach (int[] some in Enumerable.Range(0, Records).Chunk(100))
             {
@@ -280,7 +280,7 @@ internal sealed partial class RecoverCommandTests
         Assert.That(Path.Exists(made + moment) || File.Exists(made + ".backup"), Is.True);
         CommandRun again = await CommandRun.OfAsync("recover", data, "--data-dir", made, AcceptRisk);
         Assert.That(again.Code, Is.Zero, again.Error);
-        await using LoomStore recovered = await LoomStore.OpenAsync(TestOptions.In(made));
+        await using LoomStore recovered = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = made });
         Assert.That(recovered.Status.KeyCount, Is.EqualTo(Records));
     }
 

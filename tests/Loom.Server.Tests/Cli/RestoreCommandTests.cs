@@ -412,7 +412,7 @@ internal sealed class RestoreCommandTests
 
         try
         {
-            await using LoomStore store = await LoomStore.OpenAsync(TestOptions.In(data));
+            await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
             return store.Status.KeyCount == keys ? "whole" : $"{store.Status.KeyCount} keys";
         }
         catch (LoomException refusal) when (refusal.Message.Contains("did not finish", StringComparison.Ordinal))

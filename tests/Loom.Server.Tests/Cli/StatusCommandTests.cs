@@ -25,7 +25,6 @@ internal sealed class StatusCommandTests
                 DataDirectory = cluster.At("embedded"),
                 ClusterToken = "loom-cluster",
                 InitialCluster = cluster.Layout.Members,
-                RequestTimeout = Wait.Timeout,
             }
         );
         await cluster.WaitUntilReadyAsync();

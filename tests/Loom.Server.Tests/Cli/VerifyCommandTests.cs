@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Loom.TestNodes;
-using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -85,5 +84,5 @@ internal sealed class VerifyCommandTests
         Assert.That(run.Error, Does.StartWith("error LOOM1019: ").And.Contain("in use"));
     }
 
-    private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(TestOptions.In(data));
+    private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
 }

@@ -23,7 +23,7 @@ internal sealed class IndexSightTests
     public async Task StartAsync()
     {
         directory = Directory.CreateTempSubdirectory("loom-indexes-seen-").FullName;
-        LoomOptions options = TestOptions.In(directory);
+        LoomOptions options = new() { DataDirectory = directory };
         store = await LoomStore.OpenAsync(options);
         url = $"http://127.0.0.1:{FreePorts.Take()}";
         ServeSettings settings = new() { ListenClientUrls = [url], Store = options };

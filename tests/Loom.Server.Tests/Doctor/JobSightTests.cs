@@ -19,7 +19,7 @@ internal sealed class JobSightTests
     public async Task StartAsync()
     {
         directory = Directory.CreateTempSubdirectory("loom-jobs-seen-").FullName;
-        store = await LoomStore.OpenAsync(TestOptions.In(directory));
+        store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
         url = $"http://127.0.0.1:{FreePorts.Take()}";
         ServeSettings settings = new()
         {

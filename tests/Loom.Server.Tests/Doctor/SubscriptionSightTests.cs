@@ -22,7 +22,7 @@ internal sealed class SubscriptionSightTests
     [Test]
     public async Task An_abandoned_subscription_is_found_and_deleted()
     {
-        LoomOptions options = TestOptions.In(directory);
+        LoomOptions options = new() { DataDirectory = directory };
         await using LoomStore store = await LoomStore.OpenAsync(options);
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
         ServeSettings settings = new() { ListenClientUrls = [url], Store = options };

@@ -39,7 +39,6 @@ internal abstract class BackupFolderTest
             ArchivePace = Fast,
             BackupDirectory = Folder,
             BackupKeyFile = KeyFile,
-            RequestTimeout = Wait.Timeout,
         };
 
     protected string[] Names() =>

@@ -130,7 +130,9 @@ internal sealed class LostDisksTests : BackupFolderTest
         LoomOptions options = Options();
         await LoseAloneAsync(options);
         string[] before = Names();
-        await using (LoomStore blind = await LoomStore.OpenAsync(TestOptions.In(options.DataDirectory)))
+        await using (
+            LoomStore blind = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = options.DataDirectory })
+        )
         {
             await blind.PutAsync("b", "1");
         }

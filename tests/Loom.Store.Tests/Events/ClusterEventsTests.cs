@@ -116,13 +116,5 @@ internal sealed class ClusterEventsTests
             events => string.Join('\n', events)
         );
 
-    private Task<LoomStore> OpenAsync() =>
-        LoomStore.OpenAsync(
-            new()
-            {
-                DataDirectory = root,
-                PasswordCost = 4,
-                RequestTimeout = Wait.Timeout,
-            }
-        );
+    private Task<LoomStore> OpenAsync() => LoomStore.OpenAsync(new() { DataDirectory = root, PasswordCost = 4 });
 }

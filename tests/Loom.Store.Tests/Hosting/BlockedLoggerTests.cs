@@ -15,12 +15,7 @@ internal sealed class BlockedLoggerTests
         string directory = Directory.CreateTempSubdirectory("loom-logger-").FullName;
         await using (
             LoomStore store = await LoomStore.OpenAsync(
-                new LoomOptions
-                {
-                    DataDirectory = directory,
-                    LoggerFactory = log,
-                    RequestTimeout = Wait.Timeout,
-                }
+                new LoomOptions { DataDirectory = directory, LoggerFactory = log }
             )
         )
         {

@@ -29,7 +29,7 @@ internal sealed class HostStartTests
     [Category(Tier.Slow)]
     public async Task A_second_host_on_a_directory_starts_and_is_ready_when_the_first_has_stopped()
     {
-        await using LoomStore old = await LoomStore.OpenAsync(TestOptions.In(root));
+        await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
         await old.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
         using IHost host = Build(
             _ => { },
@@ -54,7 +54,7 @@ internal sealed class HostStartTests
         [Values(0, 200)] int milliseconds
     )
     {
-        await using LoomStore old = await LoomStore.OpenAsync(TestOptions.In(root));
+        await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
         IHost host = Build(options => options.DirectoryLockTimeout = TimeSpan.FromMilliseconds(milliseconds));
         Assert.That(
             () => host.RunAsync().WaitAsync(TimeSpan.FromSeconds(60)),

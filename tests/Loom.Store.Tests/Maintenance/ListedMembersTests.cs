@@ -38,12 +38,7 @@ internal sealed class ListedMembersTests
         foreach (string name in Names)
         {
             await using LoomStore alone = await LoomStore.OpenAsync(
-                new LoomOptions
-                {
-                    Name = name,
-                    DataDirectory = layout.DirectoryOf(name),
-                    RequestTimeout = Wait.Timeout,
-                }
+                new LoomOptions { Name = name, DataDirectory = layout.DirectoryOf(name) }
             );
             await alone.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
             if (name == "n1")

@@ -25,7 +25,6 @@ internal sealed class FirstTasksTests
                 Name = self.Name,
                 DataDirectory = directory,
                 InitialCluster = [self],
-                RequestTimeout = Wait.Timeout,
             }
         );
         limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));

@@ -1,5 +1,4 @@
 using System.Buffers;
-using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Reads;
@@ -15,14 +14,7 @@ internal sealed class TryGetTests
     public async Task OpenAsync()
     {
         root = Directory.CreateTempSubdirectory("loom-get-").FullName;
-        store = await LoomStore.OpenAsync(
-            new LoomOptions
-            {
-                DataDirectory = root,
-                MaxRequestBytes = 4 << 20,
-                RequestTimeout = Wait.Timeout,
-            }
-        );
+        store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root, MaxRequestBytes = 4 << 20 });
     }
 
     [TearDown]

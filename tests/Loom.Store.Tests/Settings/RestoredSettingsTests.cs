@@ -81,5 +81,5 @@ internal sealed class RestoredSettingsTests : BackupFolderTest
             settings.Where(one => one.Name is "read-leases" or "quota" or "history").Select(one => one.Value)
         );
 
-    private LoomOptions At(string name) => TestOptions.In(Path.Combine(Root, name));
+    private LoomOptions At(string name) => new() { DataDirectory = Path.Combine(Root, name) };
 }

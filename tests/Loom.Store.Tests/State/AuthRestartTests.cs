@@ -209,13 +209,7 @@ internal sealed class AuthRestartTests
         return kind.StartClusterAsync(layout);
     }
 
-    private LoomOptions One(string name) =>
-        new()
-        {
-            DataDirectory = Path.Combine(root, name),
-            PasswordCost = 4,
-            RequestTimeout = Wait.Timeout,
-        };
+    private LoomOptions One(string name) => new() { DataDirectory = Path.Combine(root, name), PasswordCost = 4 };
 
     private static async Task FillAsync(LoomStore store)
     {

@@ -21,7 +21,7 @@ internal sealed class LeaseRestartTests
     [Test]
     public async Task A_closed_store_has_its_leases_again()
     {
-        LoomOptions options = TestOptions.In(Path.Combine(root, "closed"));
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "closed") };
         await using (LoomStore first = await LoomStore.OpenAsync(options))
         {
             await FillAsync(first);
@@ -38,16 +38,13 @@ internal sealed class LeaseRestartTests
     [Category(Tier.Slow)]
     public async Task A_store_that_died_has_its_leases_again()
     {
-        LoomOptions options = new()
-        {
-            DataDirectory = Path.Combine(root, "live"),
-            SnapshotCount = 6,
-            RequestTimeout = Wait.Timeout,
-        };
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "live"), SnapshotCount = 6 };
         await using LoomStore live = await LoomStore.OpenAsync(options);
         await FillAsync(live);
         CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
-        await using LoomStore again = await LoomStore.OpenAsync(TestOptions.In(Path.Combine(root, "copy")));
+        await using LoomStore again = await LoomStore.OpenAsync(
+            new LoomOptions { DataDirectory = Path.Combine(root, "copy") }
+        );
         await CheckAsync(again);
     }
 
@@ -55,7 +52,9 @@ internal sealed class LeaseRestartTests
     public async Task A_restored_backup_has_its_leases_with_the_time_that_they_had_left()
     {
         string backup = Path.Combine(root, "backup");
-        await using (LoomStore first = await LoomStore.OpenAsync(TestOptions.In(Path.Combine(root, "first"))))
+        await using (
+            LoomStore first = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = Path.Combine(root, "first") })
+        )
         {
             await FillAsync(first);
             await using FileStream file = File.Create(backup);
@@ -63,7 +62,7 @@ internal sealed class LeaseRestartTests
             await stream.CopyToAsync(file);
         }
 
-        LoomOptions options = TestOptions.In(Path.Combine(root, "restored"));
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "restored") };
         await LoomBackup.RestoreAsync(backup, options);
         await using LoomStore restored = await LoomStore.OpenAsync(options);
         await CheckAsync(restored);

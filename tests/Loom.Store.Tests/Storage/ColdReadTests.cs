@@ -36,14 +36,7 @@ internal sealed class ColdReadTests
     public async Task OpenAsync()
     {
         directory = Directory.CreateTempSubdirectory("loom-cold-").FullName;
-        store = await LoomStore.OpenAsync(
-            new LoomOptions
-            {
-                DataDirectory = directory,
-                RecordMemoryBytes = 16 << 20,
-                RequestTimeout = Wait.Timeout,
-            }
-        );
+        store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory, RecordMemoryBytes = 16 << 20 });
         await store.PutAsync("cold", 7);
         for (int i = 0; i < 24; i++)
         {

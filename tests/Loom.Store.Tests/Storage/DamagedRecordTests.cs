@@ -23,7 +23,6 @@ internal sealed class DamagedRecordTests
         {
             DataDirectory = Directory.CreateTempSubdirectory("loom-damaged-").FullName,
             RecordMemoryBytes = 16 << 20,
-            RequestTimeout = Wait.Timeout,
         };
         store = await LoomStore.OpenAsync(options);
         await store.PutAsync(Key, new byte[10_000]);
@@ -138,12 +137,9 @@ internal sealed class DamagedRecordTests
         Directory.Delete(records, recursive: true);
         Directory.Move(copy, records);
 
-        // An open waits for apply until its request timeout, and here apply cannot go on.
-        options.RequestTimeout = TimeSpan.FromSeconds(1);
         store = await LoomStore.OpenAsync(options);
         await Wait.UntilAsync(() => store.Status.Raft.ApplyLacksData);
         await store.DisposeAsync();
-        options.RequestTimeout = Wait.Timeout;
 
         LoomSurvivor[] found = [LoomRecovery.Examine(options.DataDirectory)];
         Assert.That(LoomRecoveryPlan.Of(found).Best, Is.Null);

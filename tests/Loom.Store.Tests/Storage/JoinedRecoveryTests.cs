@@ -144,7 +144,7 @@ internal sealed class JoinedRecoveryTests
             (plan.Obstacle, plan.MayLose, plan.Best?.IsJoined),
             Is.EqualTo((LoomRecoveryObstacle.None, false, true))
         );
-        LoomOptions options = TestOptions.In(cluster.At("recovered"));
+        LoomOptions options = new() { DataDirectory = cluster.At("recovered") };
         _ = await LoomRecovery.RecoverAsync(plan, cluster.At("backup"), options);
         await using LoomStore store = await LoomStore.OpenAsync(options);
         for (int key = 0; key < Keys; key++)

@@ -25,7 +25,6 @@ internal sealed class TailTests
             DataDirectory = Directory.CreateTempSubdirectory("loom-tails-").FullName,
             RecordMemoryBytes = 16 << 20,
             MaxRequestBytes = 8 << 20,
-            RequestTimeout = Wait.Timeout,
         };
         store = await LoomStore.OpenAsync(options);
     }

@@ -53,7 +53,7 @@ internal sealed class LostWritesTests
         Assert.That(target.Copies[^1], Does.Contain("was restored"));
     }
 
-    private LoomOptions At(string directory) => TestOptions.In(Path.Combine(root, directory));
+    private LoomOptions At(string directory) => new() { DataDirectory = Path.Combine(root, directory) };
 
     /// <summary>Opens the store, puts records, and waits until the target equals the map.</summary>
     private async Task WriteAsync(string directory, int first, int count, Mirror<int>? target)

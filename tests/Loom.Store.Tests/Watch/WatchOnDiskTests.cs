@@ -134,12 +134,5 @@ internal sealed class WatchOnDiskTests
         Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"key/{number:d3}"));
 
     private Task<LoomStore> OpenAsync() =>
-        LoomStore.OpenAsync(
-            new LoomOptions
-            {
-                DataDirectory = directory,
-                RecordMemoryBytes = 16 << 20,
-                RequestTimeout = Wait.Timeout,
-            }
-        );
+        LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory, RecordMemoryBytes = 16 << 20 });
 }

@@ -24,6 +24,7 @@ internal static class WebServers
         layout.Configure(options, name);
         options.InitialCluster = isAlone ? [] : layout.Members;
         options.SingleMember = isAlone;
+        options.RequestTimeout = TimeSpan.FromSeconds(60);
 
         // A busy machine must not cost a cluster its leader.
         options.ElectionTimeout = TimeSpan.FromSeconds(isAlone ? 1 : 5);

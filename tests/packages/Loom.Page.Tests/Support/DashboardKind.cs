@@ -52,6 +52,7 @@ internal sealed class DashboardKind : HostKind<WebApplication>
         options.Datacenter = name[..^1];
         options.InitialCluster = layout.Members.Count > 1 ? layout.Members : [];
         options.SingleMember = layout.Members.Count == 1;
+        options.RequestTimeout = TimeSpan.FromSeconds(60);
         options.PasswordCost = 4;
         options.ReadLeases = ReadLeases;
 
