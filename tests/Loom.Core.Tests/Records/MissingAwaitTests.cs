@@ -90,7 +90,8 @@ internal sealed class MissingAwaitTests
     }
 
     /// <summary>
-    /// The commit waits 10 s for the helper. If the function blocks too, the helper has not waited for its turn.
+    /// The commit waits 10 s for the helper's second put, and must then refuse the half that it has. If the function
+    /// blocks as well, the helper runs beside it in place of after it. OpenReads counts that case separately.
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
@@ -109,11 +110,11 @@ internal sealed class MissingAwaitTests
             store.Response.SetResult();
             if (functionBlocks)
             {
-                hasRead.Wait();
+                Assert.That(hasRead.Wait(Wait.Timeout), Is.True);
             }
             else
             {
-                await hasRead.WaitAsync();
+                Assert.That(await hasRead.WaitAsync(Wait.Timeout), Is.True);
             }
         });
         await commit.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -128,7 +129,7 @@ internal sealed class MissingAwaitTests
             t.Put("ann", -80);
             await t.GetAsync<int>("rate").ConfigureAwait(false);
             hasRead.Release();
-            mayGoOn.Wait();
+            Assert.That(mayGoOn.Wait(Wait.Timeout), Is.True);
             t.Put("bob", 80);
         }
     }
