@@ -90,6 +90,7 @@ public sealed class KeptStepsTests
     {
         await using StepQueue queue = new();
         List<string> keys = [];
+        TaskCompletionSource hasBegun = new(TaskCreationOptions.RunContinuationsAsynchronously);
         queue["main"] = async job =>
         {
             await queue.Step(job, "network");
@@ -98,8 +99,10 @@ public sealed class KeptStepsTests
                 async ct =>
                 {
                     keys.Add(job.IdempotencyKey);
+                    int run = keys.Count;
+                    hasBegun.TrySetResult();
                     await (
-                        keys.Count switch
+                        run switch
                         {
                             1 => blocks && ct.WaitHandle.WaitOne()
                                 ? Task.FromCanceled(ct)
@@ -116,11 +119,12 @@ public sealed class KeptStepsTests
         };
         StepQueue.Worker first = queue.Start();
         await queue.EnqueueAsync();
-        await Wait.UntilAsync(async () =>
-        {
-            await queue.Test.AdvanceAsync(FromSeconds(1));
-            return (await queue.Jobs.ListStepsAsync(Id)).Count == 2;
-        });
+
+        // The journal shows a step with an undo before its function is called. A kill between the two would leave the
+        // first run, which never ends by itself, to the next worker.
+        await hasBegun.Task.WaitAsync(Wait.Timeout);
+        await queue.Test.AdvanceAsync(FromSeconds(1));
+        Assert.That(await queue.Jobs.ListStepsAsync(Id), Has.Count.EqualTo(2));
 
         first.Kill();
         await queue.Jobs.CancelAsync(Id);
