@@ -37,6 +37,9 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     /// <summary>The highest index that this term's leader has reported as flushed in its own log.</summary>
     private long leaderFlushed;
 
+    /// <summary>The time before which <see cref="OnChunk"/> sends no further response.</summary>
+    private long nextChunkResponse = long.MinValue;
+
     /// <summary>
     /// The index up to which the leader's own disk surely holds the log. We remember it so that we can refuse that
     /// member if it comes back with a shorter log, for example from an old disk image (rule E1). Only the committed
@@ -130,6 +133,33 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
             ConfirmRound(heartbeat);
             lease.Renew(verified);
         }
+    }
+
+    /// <summary>
+    /// Notes that a chunk of a large message has arrived from the leader, and tells the leader that this member is
+    /// alive. It does so at most twice in a heartbeat interval.
+    /// </summary>
+    /// <remarks>
+    /// On a slow link the heartbeats wait behind the chunks, in the socket's buffer. Without this response the leader
+    /// would hear nothing for that time, and step down (rule P5).
+    /// </remarks>
+    public void OnChunk()
+    {
+        HearLeader();
+        if (state.Now < nextChunkResponse)
+        {
+            return;
+        }
+
+        nextChunkResponse = state.Now + (state.Options.HeartbeatNanoseconds / 2);
+        state.Send(
+            new HeartbeatResponse(state.Self, state.Leader, state.Term)
+            {
+                Round = HeartbeatResponse.ToChunk,
+                LacksState = state.Inputs.LacksState,
+                ConnectedBits = state.Inputs.Hears,
+            }
+        );
     }
 
     /// <summary>

@@ -258,6 +258,12 @@ internal sealed class Leader
 
         // The bits mean other members if the sender does not have this configuration yet.
         member.Hears = member.Match >= state.Configurations.Index ? response.ConnectedBits : 0;
+        if (response.Round == HeartbeatResponse.ToChunk)
+        {
+            // A request is still on its way to the member. To send it again would block the link for even longer.
+            return;
+        }
+
         member.Report = response.Report ?? member.Report;
         if (response.PromiseDuration > 0)
         {

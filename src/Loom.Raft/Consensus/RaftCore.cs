@@ -416,7 +416,7 @@ internal sealed class RaftCore
         else if (peer == state.Leader)
         {
             roles.Follow(peer);
-            follower.HearLeader();
+            follower.OnChunk();
         }
     }
 

@@ -125,8 +125,14 @@ internal sealed record Heartbeat(MemberId From, MemberId To, long Term) : Messag
 internal sealed record HeartbeatResponse(MemberId From, MemberId To, long Term) : Message(From, To, Term)
 {
     /// <summary>
-    /// The number of the round of heartbeats that this message responds to. It is 0 if the heartbeat was of an earlier
-    /// term, and so confirms nothing.
+    /// The <see cref="Round"/> of a response to a chunk of a large message, behind which the heartbeats are waiting
+    /// (rule P5). It shows that the sender is alive, and confirms nothing.
+    /// </summary>
+    public const long ToChunk = -1;
+
+    /// <summary>
+    /// The number of the round of heartbeats that this message responds to, or <see cref="ToChunk"/>. It is 0 if the
+    /// heartbeat was of an earlier term, and so confirms nothing.
     /// </summary>
     public long Round { get; init; }
 

@@ -1,0 +1,95 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Proposals;
+using Loom.Raft.Replica;
+using NUnit.Framework;
+
+namespace Loom.Raft.Tests.Replica;
+
+/// <summary>
+/// A large entry travels in chunks over a slow link, and the heartbeats wait behind it in the socket's buffer (P5). The
+/// settings are the defaults. All times are ms of a virtual clock.
+/// </summary>
+[TestFixture]
+public sealed class NarrowLinkTests
+{
+    private const long Millisecond = ReplicaCluster.Millisecond;
+
+    /// <summary>The time for a chunk of 64 KiB at 20 Mbit/s.</summary>
+    private const int ChunkTime = 26;
+
+    private ReplicaCluster cluster = null!;
+    private ReplicaNode leader = null!;
+
+    [SetUp]
+    public void Start()
+    {
+        cluster = new ReplicaCluster(3);
+        leader = cluster.WaitForLeader();
+        Array.ForEach(cluster.Nodes, cluster.Settle);
+
+        // The failure detectors learn that the links are steady, and so suspect a peer early.
+        cluster.Run(12_000);
+    }
+
+    [Test]
+    public void An_entry_that_travels_for_long_causes_no_election([Values(420, 5000)] int travelTime)
+    {
+        long term = leader.Replica.Core.Term;
+        long arrival = cluster.Now + (travelTime * Millisecond);
+        cluster.Delay = (from, _) => from == leader.Number ? Math.Max(Millisecond, arrival - cluster.Now) : Millisecond;
+
+        ProposalRequest write = leader.Propose(1);
+        DeliverChunks(travelTime, [.. cluster.Nodes.Where(node => node != leader)]);
+        cluster.Run(1000);
+
+        Assert.That(cluster.Nodes.Select(node => node.Replica.Core.Term), Is.All.EqualTo(term));
+        Assert.That(leader.CompletionOf(write)?.Succeeded, Is.True);
+    }
+
+    [Test]
+    public void A_follower_responds_to_chunks_at_most_twice_in_a_heartbeat_interval()
+    {
+        ReplicaNode follower = cluster.Follower;
+        List<object> sent = HoldMessagesTo(follower);
+
+        DeliverChunks(1000, [follower]);
+
+        Assert.That(sent.OfType<HeartbeatResponse>().Count(one => one.From == follower.Id), Is.InRange(10, 20));
+    }
+
+    /// <summary>The leader repeats a probe when a heartbeat has passed. Each copy would hold the link up for longer.</summary>
+    [Test]
+    public void The_leader_does_not_repeat_a_probe_whose_chunks_are_arriving()
+    {
+        ReplicaNode follower = cluster.Follower;
+        List<object> sent = HoldMessagesTo(follower);
+        leader.Handle(new PeerDisconnected(follower.Id, PeerChannel.Control));
+        leader.Handle(new PeerConnected(follower.Id, PeerChannel.Control));
+
+        _ = leader.Propose(1);
+        DeliverChunks(1000, [follower]);
+
+        Assert.That(sent.OfType<AppendRequest>().Count(one => one.To == follower.Id), Is.EqualTo(1));
+    }
+
+    /// <summary>Lets no whole message reach a member, and returns the list of all that members send from now on.</summary>
+    private List<object> HoldMessagesTo(ReplicaNode node)
+    {
+        List<object> sent = [];
+        cluster.Lose = (_, to, message) =>
+        {
+            sent.Add(message);
+            return to == node.Number;
+        };
+        return sent;
+    }
+
+    private void DeliverChunks(int duration, ReplicaNode[] receivers)
+    {
+        for (int time = ChunkTime; time <= duration; time += ChunkTime)
+        {
+            cluster.Run(ChunkTime);
+            Array.ForEach(receivers, node => node.Handle(new PeerHeard(leader.Id)));
+        }
+    }
+}
