@@ -232,19 +232,19 @@ internal sealed class CoreState(
         {
             PreVoteRequest => false,
             PreVoteResponse response => !response.IsGranted,
-            HeartbeatResponse response => !OnlyConfirmsRound(response),
+            HeartbeatResponse response => !PromisesNothing(response),
             _ => true,
         };
 
     /// <summary>
-    /// Returns whether a response to a heartbeat says only that this member knows no later term now. No crash makes
-    /// that untrue, so it needs no flush.
+    /// Returns whether a response to a heartbeat or to a chunk says only that this member knows no later term now. No
+    /// crash makes that untrue, so it needs no flush.
     /// </summary>
     /// <remarks>
     /// If it waited for a slow flush, a new leader that needs this member would step down before the response came. The
     /// next leader would bring another term to flush, and so on for ever.
     /// </remarks>
-    private static bool OnlyConfirmsRound(HeartbeatResponse response) => response is { Round: > 0, PromiseDuration: 0 };
+    private static bool PromisesNothing(HeartbeatResponse response) => response is { Round: not 0, PromiseDuration: 0 };
 
     /// <summary>
     /// Returns whether a response must be dropped, because this data directory has the id of a voter but may not vote

@@ -20,6 +20,8 @@ public sealed class NarrowLinkTests
     private ReplicaCluster cluster = null!;
     private ReplicaNode leader = null!;
 
+    private ReplicaNode[] Followers => [.. cluster.Nodes.Where(node => node != leader)];
+
     [SetUp]
     public void Start()
     {
@@ -39,7 +41,7 @@ public sealed class NarrowLinkTests
         cluster.Delay = (from, _) => from == leader.Number ? Math.Max(Millisecond, arrival - cluster.Now) : Millisecond;
 
         ProposalRequest write = leader.Propose(1);
-        DeliverChunks(travelTime, [.. cluster.Nodes.Where(node => node != leader)]);
+        DeliverChunks(travelTime, Followers);
         cluster.Run(1000);
 
         Assert.That(cluster.Nodes.Select(node => node.Replica.Core.Term), Is.All.EqualTo(term));
@@ -70,6 +72,46 @@ public sealed class NarrowLinkTests
         DeliverChunks(1000, [follower]);
 
         Assert.That(sent.OfType<AppendRequest>().Count(one => one.To == follower.Id), Is.EqualTo(1));
+    }
+
+    /// <summary>A chunk may have left the leader before the read began. So its response proves nothing for the read (R1).</summary>
+    [Test]
+    public void Responses_to_chunks_confirm_no_read()
+    {
+        cluster.Lose = (from, _, _) => from == leader.Number;
+
+        ReadRequest read = leader.Read();
+        DeliverChunks(1000, Followers);
+
+        Assert.That(leader.Replica.Core.Role, Is.EqualTo(RaftRole.Leader));
+        Assert.That(leader.CompletionOf(read), Is.Null);
+    }
+
+    [Test]
+    public void A_leader_that_dies_in_the_middle_of_an_entry_is_replaced()
+    {
+        cluster.Lose = (from, _, _) => from == leader.Number;
+        _ = leader.Propose(1);
+        DeliverChunks(1000, Followers);
+
+        leader.Alive = false;
+        cluster.Run(300);
+
+        Assert.That(Followers.Select(node => node.Replica.Core.Role), Has.One.EqualTo(RaftRole.Leader));
+    }
+
+    /// <summary>A new leader that needs this follower would step down before a slow flush has ended (L8).</summary>
+    [Test]
+    public void A_follower_responds_to_chunks_before_it_has_flushed_a_new_term()
+    {
+        ReplicaNode follower = cluster.Follower;
+        List<object> sent = HoldMessagesTo(follower);
+        follower.HoldDisk = true;
+        Heartbeat ofNewTerm = new(leader.Id, follower.Id, leader.Replica.Core.Term + 1);
+
+        follower.Handle(new PeerMessage(ofNewTerm), new PeerHeard(leader.Id));
+
+        Assert.That(sent.OfType<HeartbeatResponse>().Select(one => one.Term), Does.Contain(ofNewTerm.Term));
     }
 
     /// <summary>Lets no whole message reach a member, and returns the list of all that members send from now on.</summary>
