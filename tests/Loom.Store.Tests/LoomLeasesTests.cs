@@ -3,6 +3,7 @@ using Loom.Store.Commands;
 using Loom.Store.Replica;
 using Loom.Store.Rules;
 using Loom.TestSupport;
+using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests;
@@ -46,7 +47,8 @@ internal sealed class LoomLeasesTests
     [Test]
     public async Task A_lease_knows_its_keys_and_its_time()
     {
-        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        // On the real clock, the leader may write the time into the log after the renewal, which begins a new second.
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node, time: new FakeTimeProvider());
         await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: new LeaseId(1));
         await store.PutAsync(B, B, lease: new LeaseId(1));
         await store.PutAsync(A, A, lease: new LeaseId(1));

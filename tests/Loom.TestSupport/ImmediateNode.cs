@@ -135,11 +135,17 @@ internal sealed class ImmediateNode : IRaftNode
     public static LoomStore OpenStore() => OpenStore(out _);
 
     /// <summary>As above, with the node to make it fail.</summary>
-    public static LoomStore OpenStore(out ImmediateNode node, LoomOptions? options = null)
+    /// <param name="node">The node under the store.</param>
+    /// <param name="options">The store's options, or null for the defaults.</param>
+    /// <param name="time">
+    /// The clock of the store's background tasks, or null for the real one. These tasks write entries of their own, so a
+    /// test that counts entries or microseconds while a lease exists needs a clock that stands still.
+    /// </param>
+    public static LoomStore OpenStore(out ImmediateNode node, LoomOptions? options = null, TimeProvider? time = null)
     {
         LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
         node = new ImmediateNode(machine);
-        return new LoomStore(new StoreReplica(node, machine, options ?? new LoomOptions()));
+        return new LoomStore(new StoreReplica(node, machine, options ?? new LoomOptions(), time: time));
     }
 
     /// <inheritdoc/>
