@@ -28,6 +28,7 @@ internal static class Wait
     {
         for (Stopwatch waited = Stopwatch.StartNew(); ; )
         {
+            TimeSpan began = waited.Elapsed;
             T result = await get();
             if (isGood(result))
             {
@@ -39,8 +40,17 @@ internal static class Wait
                 Assert.Fail($"Waited in vain: {describe?.Invoke(result) ?? result?.ToString()}");
             }
 
-            // Most waits are short. A long one must not take the cores from what it waits for.
-            await Task.Delay((int)Math.Min(2 + (waited.ElapsedMilliseconds / 50), 50));
+            await Task.Delay(PauseAfter(waited.Elapsed, lastCheck: waited.Elapsed - began));
         }
+    }
+
+    /// <summary>Most waits are short, so the first pauses are too. A long wait must not take the cores from what it waits for.</summary>
+    private static TimeSpan PauseAfter(TimeSpan waited, TimeSpan lastCheck)
+    {
+        double usual = Math.Min(2 + (waited.TotalMilliseconds / 50), 50);
+
+        // A check that starts a program would keep a core busy. Its longer pause ends a wait at most a tenth later.
+        double forCostlyCheck = Math.Min(6 * lastCheck.TotalMilliseconds, waited.TotalMilliseconds / 10);
+        return TimeSpan.FromMilliseconds(Math.Clamp(forCostlyCheck, usual, 500));
     }
 }
