@@ -148,7 +148,7 @@ internal sealed class BurstTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_load_takes_at_most_two_requests_for_a_thousand_records()
     {
         TestServer server = SharedServers.Follower;

@@ -136,7 +136,7 @@ internal sealed class ConnectionTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_client_that_its_first_cluster_has_never_served_takes_the_next_one()
     {
         await using TestServer first = await new TestServer().StartAsync();

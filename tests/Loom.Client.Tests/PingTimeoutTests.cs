@@ -52,7 +52,7 @@ internal sealed class PingTimeoutTests
     [TestCase(true, true, ExpectedResult = true)]
     [TestCase(true, false, ExpectedResult = false)]
     [TestCase(false, true, ExpectedResult = false)]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task<bool> A_write_that_cannot_be_retried_keeps_its_connection_to_a_server_that_was_only_paused(
         bool isSameServer,
         bool mustFinish

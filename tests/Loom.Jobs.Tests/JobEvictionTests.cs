@@ -37,6 +37,7 @@ internal sealed class JobEvictionTests
         });
 
     [Test]
+    [Category(Tier.Full)]
     public Task A_worker_sends_heartbeats_only_while_it_holds_a_job() =>
         OnClusterAsync(async cluster =>
         {

@@ -12,7 +12,7 @@ namespace Loom.Jobs.Tests;
 [OnEachStore]
 internal sealed class JobKeyReuseTests
 {
-    [TestCase(5, Category = Tier.Slow)]
+    [TestCase(5, Category = Tier.Full)]
     [TestCase(4, Category = Tier.Full)]
     [Needs(Need.Memory)]
     public async Task Every_job_ends_and_leaves_nothing_whatever_takes_its_key(int seed)

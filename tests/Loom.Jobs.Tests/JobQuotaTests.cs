@@ -124,25 +124,17 @@ internal sealed class JobQuotaTests
     }
 
     [Test]
+    [Category(Tier.Full)]
+    [Needs(Need.Memory | Need.TestStore)]
+    public Task A_handler_that_runs_for_days_does_not_fill_a_test_store() =>
+        RunOneHandlerAsync(TimeSpan.FromDays(8), options: null);
+
+    /// <summary>The heartbeats of these hours are many times the quota, so their history must be dropped.</summary>
+    [Test]
     [Category(Tier.Slow)]
     [Needs(Need.Memory | Need.TestStore)]
-    public async Task A_handler_that_runs_for_days_does_not_fill_a_test_store()
-    {
-        await using StepQueue queue = new();
-        TaskCompletionSource begun = new();
-        TaskCompletionSource over = new();
-        queue.Plain("main", (_, token) =>
-            begun.TrySetResult() ? over.Task.WaitAsync(token) : throw new JobFailedException("It ran twice.")
-        );
-        queue.Start();
-        await queue.EnqueueAsync();
-        await begun.Task;
-
-        await queue.Test.AdvanceAsync(TimeSpan.FromDays(8));
-        over.SetResult();
-
-        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
-    }
+    public Task A_handler_that_runs_for_hours_does_not_fill_a_small_test_store() =>
+        RunOneHandlerAsync(TimeSpan.FromHours(3), new LoomOptions { QuotaBytes = 300_000 });
 
     [Test]
     [Needs(Need.Memory)]
@@ -239,6 +231,24 @@ internal sealed class JobQuotaTests
             "the alarm has ended"
         );
         await test.Store.PutAsync("data", new byte[100_000]);
+    }
+
+    private static async Task RunOneHandlerAsync(TimeSpan duration, LoomOptions? options)
+    {
+        await using StepQueue queue = new(options: options);
+        TaskCompletionSource begun = new();
+        TaskCompletionSource over = new();
+        queue.Plain("main", (_, token) =>
+            begun.TrySetResult() ? over.Task.WaitAsync(token) : throw new JobFailedException("It ran twice.")
+        );
+        queue.Start();
+        await queue.EnqueueAsync();
+        await begun.Task;
+
+        await queue.Test.AdvanceAsync(duration);
+        over.SetResult();
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
     }
 
     /// <summary>Returns how many writes the store took before it refused one for space.</summary>

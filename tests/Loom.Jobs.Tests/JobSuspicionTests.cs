@@ -104,7 +104,7 @@ internal sealed class JobSuspicionTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_job_that_makes_progress_outlives_a_worker_each_day_for_a_year()
     {
         await using RunningQueue queue = new();

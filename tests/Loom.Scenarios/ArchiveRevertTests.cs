@@ -47,7 +47,7 @@ public sealed class ArchiveRevertTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_delete_that_pushes_out_its_history_prints_an_undo_from_the_archive_of_its_own_cluster()
     {
         using ProcessCluster cluster = new(["east"]);
@@ -72,7 +72,7 @@ public sealed class ArchiveRevertTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task The_history_in_the_next_base_bridges_a_gap_in_the_archive()
     {
         using ProcessCluster cluster = new(["east"]);

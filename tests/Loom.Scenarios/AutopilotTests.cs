@@ -16,7 +16,7 @@ namespace Loom.Scenarios;
 public sealed class AutopilotTests
 {
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_cluster_that_lost_a_datacenter_can_lose_one_more_member()
     {
         using ProcessCluster cluster = await Clusters.SixAsync("--autopilot-failover-delay", "3s");

@@ -69,6 +69,7 @@ public sealed class ContinuousBackupTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_kill_in_the_middle_of_a_backup_leaves_no_plaintext_and_no_broken_backup()
     {
         using ProcessCluster cluster = await Clusters.OneAsync(Flags);
@@ -111,6 +112,7 @@ public sealed class ContinuousBackupTests
 
     /// <summary>The member does not look at free space here, so its writes really fail.</summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task A_full_disk_of_the_backups_harms_neither_the_member_nor_the_older_backups()
     {
         using SmallDisk disk = SmallDisk.Mount(Folder, 48);

@@ -13,7 +13,7 @@ namespace Loom.Scenarios;
 public sealed class DatacenterLossTests
 {
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public Task Acknowledged_writes_survive_kill_9_of_the_leader() => RunAsync(1, async cluster =>
         {
             MemberProcess leader = await cluster.LeaderAsync();
@@ -23,7 +23,7 @@ public sealed class DatacenterLossTests
         });
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public Task Acknowledged_writes_survive_kill_9_of_a_follower() => RunAsync(2, async cluster =>
         {
             MemberProcess leader = await cluster.LeaderAsync();
@@ -50,7 +50,7 @@ public sealed class DatacenterLossTests
         });
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public Task Acknowledged_writes_survive_kill_9_of_all_six_at_once() => RunAsync(4, async cluster =>
         {
             foreach (MemberProcess node in cluster.Members)
@@ -66,7 +66,7 @@ public sealed class DatacenterLossTests
         });
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public Task A_leader_that_is_stopped_and_wakes_up_serves_nothing_stale() => RunAsync(5, async cluster =>
         {
             MemberProcess leader = await cluster.LeaderAsync();

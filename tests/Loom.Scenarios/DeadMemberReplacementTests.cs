@@ -10,7 +10,7 @@ namespace Loom.Scenarios;
 /// An operator replaces dead members with the steps of change-members.md and lost-datacenter.md. The operator is slow,
 /// so the autopilot has already lent the dead voter's vote to the new member.
 /// </summary>
-[Category(Tier.Slow)]
+[Category(Tier.Full)]
 public sealed class DeadMemberReplacementTests
 {
     private static readonly string[] Voters = ["east1@east", "west1@west", "south1@south"];

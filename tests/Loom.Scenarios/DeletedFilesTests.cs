@@ -6,7 +6,7 @@ using NUnit.Framework;
 namespace Loom.Scenarios;
 
 /// <summary>Another program deletes files of running members (L12).</summary>
-[Category(Tier.Slow)]
+[Category(Tier.Full)]
 public sealed class DeletedFilesTests
 {
     [TestCase("0*.log", "its log anew")]

@@ -10,9 +10,10 @@ namespace Loom.Scenarios;
 [TestFixture]
 internal sealed class DemoTests
 {
-    [Test]
+    [TestCase(false)]
+    [TestCase(true, Category = Tier.Full)]
     [Category(Tier.Slow)]
-    public async Task The_demo_loses_no_write_and_finishes_the_jobs_of_its_dead_datacenter([Values] bool hasWan)
+    public async Task The_demo_loses_no_write_and_finishes_the_jobs_of_its_dead_datacenter(bool hasWan)
     {
         string[] flags = hasWan ? ["--for", "20s", "--wan", "2ms,4ms,8ms"] : [];
         string[] command = NodeProgram.Command(NodeProgram.Today, ["demo", .. flags, "-o", "json"]);

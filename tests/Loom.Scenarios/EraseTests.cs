@@ -13,6 +13,7 @@ public sealed class EraseTests
     private const string Value = "erase-this-value";
 
     [Test]
+    [Category(Tier.Full)]
     public async Task It_leaves_the_files_of_members_and_observers_also_of_one_that_was_down()
     {
         using ProcessCluster cluster = Clusters.NewThree(null);

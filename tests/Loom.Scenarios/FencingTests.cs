@@ -71,7 +71,7 @@ public sealed class FencingTests
 
     /// <summary>It goes on for longer than its lease lives, so it was renewed at the new leader.</summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_change_of_the_clusters_leader_is_nothing_to_a_holder()
     {
         const int Seconds = 12;
@@ -100,7 +100,7 @@ public sealed class FencingTests
 
     /// <summary>The scene itself, checked: the same holder, without the fence, does write after its successor.</summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Without_the_fence_the_same_holder_does_write()
     {
         await RunAsync(5, isFenced: false, async scene =>

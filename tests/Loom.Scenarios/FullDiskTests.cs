@@ -229,9 +229,10 @@ public sealed class FullDiskTests
     }
 
     /// <summary>No other member can lead, and from the third start on this member has no space for its own vote.</summary>
-    [Test]
+    [TestCase(true)]
+    [TestCase(false, Category = Tier.Full)]
     [Category(Tier.Slow)]
-    public async Task A_lone_member_comes_up_on_its_full_disk_again_and_again([Values] bool hasCheckpoint)
+    public async Task A_lone_member_comes_up_on_its_full_disk_again_and_again(bool hasCheckpoint)
     {
         disks.Add(SmallDisk.Mount(Path.Combine(root, Clusters.Datacenters[0]), 200));
         using ProcessCluster cluster = await Clusters.OneAsync([], root);

@@ -52,6 +52,7 @@ public sealed class GoClientTests
 
     /// <summary>Members are added, moved, promoted and removed, with the responses and errors that etcd gives.</summary>
     [Test]
+    [Category(Tier.Full)]
     public Task Go_s_calls_for_members_work_unchanged() => RequireOnOwnClusterAsync(6, "members", Loom);
 
     /// <summary>
@@ -74,6 +75,7 @@ public sealed class GoClientTests
     /// lose no event and see none twice, and no update is applied twice.
     /// </summary>
     [Test]
+    [Category(Tier.Full)]
     public Task Kubernetes_informers_miss_nothing_while_the_members_change() =>
         RequireOnOwnClusterAsync(1, "informers", Loom);
 

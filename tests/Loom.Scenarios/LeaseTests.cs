@@ -22,6 +22,7 @@ public sealed class LeaseTests
     /// etcd would begin the twenty seconds again at the new leader, and the key would live for thirty-six.
     /// </summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task A_leader_that_is_killed_neither_ends_a_lease_nor_begins_its_time_again()
     {
         using ProcessCluster cluster = await Clusters.ThreeAsync();
@@ -70,6 +71,7 @@ public sealed class LeaseTests
 
     /// <summary>Time that nobody leads does not count: who wakes up finds its lease, and can renew it.</summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task All_members_that_stop_for_longer_than_the_lease_do_not_end_it()
     {
         using ProcessCluster cluster = await Clusters.ThreeAsync();

@@ -12,7 +12,7 @@ namespace Loom.Scenarios;
 /// Goal: a frozen holder of a read lease delays the writes of the leased keys, and no others (G9). Method: the leader's
 /// report says whether that lease was still out when a put was acknowledged. So no check measures a time.
 /// </summary>
-[Category(Tier.Slow)]
+[Category(Tier.Full)]
 public sealed class LeasedPrefixesTests
 {
     private const string Inside = "config/rate";

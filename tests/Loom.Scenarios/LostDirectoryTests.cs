@@ -14,7 +14,7 @@ namespace Loom.Scenarios;
 /// must be there, and the history linearizable.
 /// RejoinTests of Loom.Raft shows the rule with members in one process.
 /// </summary>
-[Category(Tier.Slow)]
+[Category(Tier.Full)]
 public sealed class LostDirectoryTests
 {
     [Test]

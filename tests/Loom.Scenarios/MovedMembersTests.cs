@@ -12,7 +12,7 @@ namespace Loom.Scenarios;
 /// write. All members show the new addresses, and no acknowledged write is lost.
 /// MovedMembersTests of Loom.Raft shows the rule with members in one process.
 /// </summary>
-[Category(Tier.Slow)]
+[Category(Tier.Full)]
 public sealed class MovedMembersTests
 {
     private string root = "";

@@ -60,6 +60,7 @@ public sealed class NoisyNeighborTests
 
     /// <summary>A flooded node checks a password slowly. Here a high cost of the hash does the same.</summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task A_login_that_takes_longer_than_the_wait_does_not_make_a_node_down()
     {
         using ProcessCluster cluster = await Clusters.OneAsync(["--bcrypt-cost", "11"]);

@@ -30,8 +30,10 @@ public sealed class PortableCallsTests
     [TearDown]
     public void DeleteRoot() => Directory.Delete(root, recursive: true);
 
-    [Test]
-    public async Task Three_members_keep_every_write_through_kills_and_restarts([Values] bool withTls)
+    [TestCase(true)]
+    [TestCase(false)]
+    [Category(Tier.Full)]
+    public async Task Three_members_keep_every_write_through_kills_and_restarts(bool withTls)
     {
         using ProcessCluster cluster = await StartAsync(withTls);
         await WriteAsync(cluster, cluster.Members[0]);

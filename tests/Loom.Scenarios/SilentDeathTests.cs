@@ -16,6 +16,7 @@ public sealed class SilentDeathTests
 {
     /// <summary>Each frozen member would hold the observer for 2 s, and it refuses calls after 3 s.</summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task An_observer_does_not_dial_the_neighbours_of_its_silent_source_first()
     {
         string[] members = ["a@east", "b@east/standby", "c@east/standby", "d@east/standby", "e@west", "f@south"];

@@ -14,8 +14,9 @@ namespace Loom.Scenarios;
 internal sealed class SmallHeapTests
 {
     /// <summary>Long indexed values fill the memory with far fewer records, which takes less time.</summary>
-    [TestCase(false, 0, Category = Tier.Full)]
-    [TestCase(true, 250, Category = Tier.Slow)]
+    [TestCase(false, 0)]
+    [TestCase(true, 250)]
+    [Category(Tier.Full)]
     public async Task A_full_member_is_emptied_although_it_is_killed_on_the_way(bool byCommand, int emailLength)
     {
         using ProcessCluster cluster = new(["east"]);
@@ -99,8 +100,9 @@ internal sealed class SmallHeapTests
     }
 
     /// <summary>30 values are more than the limit for previous values, and 800 are more than the heap.</summary>
-    [TestCase(30, Category = Tier.Slow)]
-    [TestCase(800, Category = Tier.Full)]
+    [TestCase(30)]
+    [TestCase(800)]
+    [Category(Tier.Full)]
     public async Task A_watch_gets_each_event_of_a_huge_delete_and_the_previous_values_that_fit(int values)
     {
         using ProcessCluster cluster = new(["east"]);
@@ -164,7 +166,7 @@ internal sealed class SmallHeapTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Puts_succeed_beside_costly_requests_and_no_member_ends()
     {
         using ProcessCluster cluster = Clusters.NewThree(null);
@@ -240,7 +242,7 @@ internal sealed class SmallHeapTests
 
     /// <summary>Keys, the cache of records and the open calls all reach their limits at the same time.</summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Many_connections_fill_a_heap_of_256_MiB_and_are_refused()
     {
         using ProcessCluster cluster = new(["east"]);

@@ -22,6 +22,7 @@ public sealed class UpgradeTests
     private static readonly string[] Raise = ["config", "set", "feature-level", "2"];
 
     [Test]
+    [Category(Tier.Full)]
     public async Task Members_are_upgraded_one_by_one_and_back_without_a_failed_write()
     {
         using ProcessCluster cluster = await Clusters.ThreeAsync();

@@ -14,7 +14,7 @@ internal sealed class LargeValueTests
     private static readonly byte[] Hot = "hot"u8.ToArray();
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Large_values_live_on_all_members_over_restarts_and_in_backups()
     {
         await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(AcceptLargeValuesOnFirst);
@@ -72,7 +72,7 @@ internal sealed class LargeValueTests
     /// snapshot can bring them.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_member_that_joins_by_snapshot_has_the_large_values()
     {
         using RecordedLog log = new(LogLevel.Information);

@@ -199,7 +199,7 @@ internal sealed class LoomDirectoryTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Without_a_checkpoint_below_the_log_a_member_of_two_starts_without_a_state_and_is_filled()
     {
         await using InProcessCluster<LoomStore> cluster = NewCluster(voters: 2);

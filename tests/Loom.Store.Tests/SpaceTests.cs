@@ -21,7 +21,7 @@ internal sealed class SpaceTests
     public void DeleteRoot() => Directory.Delete(root, recursive: true);
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task The_files_of_an_idle_store_shrink_after_a_compaction()
     {
         HashResult hash;
@@ -49,7 +49,7 @@ internal sealed class SpaceTests
     /// Closed right after the compaction, it has given next to nothing back; nobody writes to it afterwards.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task The_files_of_an_idle_store_shrink_after_a_restart_too()
     {
         HashResult hash;

@@ -83,16 +83,21 @@ internal sealed class OnEachStoreAttribute : NUnitAttribute, IFixtureBuilder2
     private static bool IsSlow(ITest? test) =>
         test is not null && (test.Properties[PropertyNames.Category].Contains(Tier.Slow) || IsSlow(test.Parent));
 
-    /// <summary>Returns the tier of a run, or null if that is the test's own. A client differs most, so it comes first.</summary>
+    /// <summary>Returns the tier of a run, or null if that is the test's own.</summary>
+    /// <remarks>
+    /// A client differs most from the test store, so it comes first. Leader, follower and observer are one class, and a
+    /// follower's calls take the longer way, through the leader. So the follower stands for all three outside the full tier.
+    /// A run in memory starts a cluster and a server of its own, so only the full tier has it.
+    /// </remarks>
     private string? TierOf(Run run, bool isSlow) =>
         run switch
         {
             { Role: StoreRole.TestStore } => null,
             { Role: StoreRole.ClientWithLosses } => Tier.Slow,
-            _ when isSlow => Tier.Full,
-            { Role: StoreRole.Client } => QuickOnClient && !run.IsInMemory ? null : Tier.Slow,
-            { Role: StoreRole.ClientOfObserver } or { IsInMemory: true } => Tier.Full,
-            _ => Tier.Slow,
+            _ when isSlow || run.IsInMemory => Tier.Full,
+            { Role: StoreRole.Client } => QuickOnClient ? null : Tier.Slow,
+            { Role: StoreRole.Follower } => Tier.Slow,
+            _ => Tier.Full,
         };
 
     private bool Serves(StoreRole role, Need needs) =>

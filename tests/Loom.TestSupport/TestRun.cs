@@ -5,7 +5,7 @@ using NUnit.Framework;
 namespace Loom.TestSupport;
 
 /// <summary>
-/// What this run of the tests is asked for. LOOM_ROUNDS says how thorough each test is: 3 in <c>.ci/run full</c>, else 1.
+/// What this run of the tests is asked for. LOOM_ROUNDS says how thorough each test is: 3 in <c>.ci/run full</c> and its areas, else 1.
 /// LOOM_REQUIRE_INTEROP=1 says that no program may be absent. <see cref="Tier"/> says which tests run.
 /// </summary>
 internal static class TestRun

@@ -6,9 +6,12 @@ namespace Loom.TestSupport;
 /// </summary>
 internal static class Tier
 {
-    /// <summary>A test of behaviour that takes a second or more. <c>.ci/run</c> has it, a plain <c>dotnet test</c> does not.</summary>
+    /// <summary>The one check of a promise, if it takes a second or more. <c>.ci/run</c> has it, a plain <c>dotnet test</c> does not.</summary>
     public const string Slow = "Slow";
 
-    /// <summary>A further seed, a package, or a check of etcd itself. Only <c>.ci/run full</c> has it.</summary>
+    /// <summary>
+    /// A further variant or a rarer case of a promise, or a test that needs a large download. Only <c>.ci/run full</c> and
+    /// the test's area (.ci/areas) have it. It wins over <see cref="Slow"/> on the same test or its class.
+    /// </summary>
     public const string Full = "Full";
 }

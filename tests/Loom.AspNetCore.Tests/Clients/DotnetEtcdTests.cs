@@ -200,7 +200,7 @@ internal sealed class DotnetEtcdTests
     /// until it has noticed: programs repeat it.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_cluster_that_loses_a_member_goes_on()
     {
         await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();

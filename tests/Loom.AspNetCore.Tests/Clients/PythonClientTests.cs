@@ -12,8 +12,8 @@ namespace Loom.AspNetCore.Tests.Clients;
 [TestFixture]
 internal sealed class PythonClientTests
 {
-    [TestCase(false)]
-    [TestCase(true, Category = Tier.Slow)]
+    [TestCase(false, Category = Tier.Full)]
+    [TestCase(true)]
     [Category(Tier.Slow)]
     public async Task Python_etcd3_does_all_that_it_can(bool mutualTls)
     {
@@ -58,7 +58,7 @@ internal sealed class PythonClientTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Tooz_coordinates_over_etcd3()
     {
         string python = Interop.RequirePython("tooz.drivers.etcd3", "python3-tooz");

@@ -11,8 +11,8 @@ namespace Loom.AspNetCore.Tests.Clients;
 internal sealed class PythonGatewayTests
 {
     [TestCase(EtcdRelease.V34)]
-    [TestCase(EtcdRelease.V35, Category = Tier.Full)]
-    [Category(Tier.Slow)]
+    [TestCase(EtcdRelease.V35)]
+    [Category(Tier.Full)]
     public async Task Python3_etcd3gw_cannot_tell_the_node_from_etcd(EtcdRelease release)
     {
         string python = Interop.RequirePython("etcd3gw", "python3-etcd3gw");

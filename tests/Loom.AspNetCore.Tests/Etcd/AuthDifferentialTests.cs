@@ -24,13 +24,13 @@ internal sealed class AuthDifferentialTests
     private static readonly string[] Roles = ["r", "s", "t"];
 
     [TestCase(EtcdRelease.V34, 1)]
-    [TestCase(EtcdRelease.V34, 2, Category = Tier.Full)]
-    [TestCase(EtcdRelease.V34, 3, Category = Tier.Full)]
-    [TestCase(EtcdRelease.V34, 4, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V34, 2)]
+    [TestCase(EtcdRelease.V34, 3)]
+    [TestCase(EtcdRelease.V34, 4)]
     [TestCase(EtcdRelease.V35, 5)]
-    [TestCase(EtcdRelease.V35, 6, Category = Tier.Full)]
-    [TestCase(EtcdRelease.V35, 7, Category = Tier.Full)]
-    [Category(Tier.Slow)]
+    [TestCase(EtcdRelease.V35, 6)]
+    [TestCase(EtcdRelease.V35, 7)]
+    [Category(Tier.Full)]
     public async Task Random_calls_of_users_have_etcd_s_answers(EtcdRelease release, int seed)
     {
         using EtcdProcess etcd = await EtcdProcess.StartAsync(release, "--bcrypt-cost", "4");

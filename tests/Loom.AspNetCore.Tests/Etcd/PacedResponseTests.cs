@@ -42,7 +42,7 @@ internal sealed class PacedResponseTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_slow_client_gets_all_and_one_that_takes_nothing_is_left([Values] bool slow)
     {
         Pipe pipe = new(new PipeOptions(pauseWriterThreshold: 1000, resumeWriterThreshold: 500));

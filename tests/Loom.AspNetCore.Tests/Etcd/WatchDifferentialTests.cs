@@ -19,10 +19,10 @@ internal sealed class WatchDifferentialTests
     private const int Calls = 400;
 
     [TestCase(EtcdRelease.V34, 1)]
-    [TestCase(EtcdRelease.V34, 2, Category = Tier.Full)]
-    [TestCase(EtcdRelease.V35, 3, Category = Tier.Full)]
-    [TestCase(EtcdRelease.V35, 4, Category = Tier.Full)]
-    [Category(Tier.Slow)]
+    [TestCase(EtcdRelease.V34, 2)]
+    [TestCase(EtcdRelease.V35, 3)]
+    [TestCase(EtcdRelease.V35, 4)]
+    [Category(Tier.Full)]
     public async Task Watches_are_told_what_etcd_tells(EtcdRelease release, int seed)
     {
         using EtcdProcess etcd = await EtcdProcess.StartAsync(release);

@@ -144,7 +144,7 @@ internal sealed class CommitConflictTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Thousands_of_keys_are_protected_beside_ninety_writes([Values(0, 4321, 8999)] int deleted)
     {
         ILoomStore store = SuiteStore.Open();

@@ -206,7 +206,7 @@ internal sealed class EverydayCallTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_count_and_a_sum_protect_any_number_of_records(
         [Values("insert", "delete", "update", "none")] string change
     )

@@ -93,10 +93,11 @@ internal sealed class MissingAwaitTests
     /// The commit waits 10 s for the helper's second put, and must then refuse the half that it has. If the function
     /// blocks as well, the helper runs beside it in place of after it. OpenReads counts that case separately.
     /// </summary>
-    [Test]
+    [TestCase(true)]
+    [TestCase(false, Category = Tier.Full)]
     [Category(Tier.Slow)]
     [Needs(Need.OwnStore)]
-    public async Task A_forgotten_helper_that_stays_blocked_fails_the_commit([Values] bool functionBlocks)
+    public async Task A_forgotten_helper_that_stays_blocked_fails_the_commit(bool functionBlocks)
     {
         await using LoomStore inner = ImmediateNode.OpenStore(out _);
         SlowReads store = new(inner);

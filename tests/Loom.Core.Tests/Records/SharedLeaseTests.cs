@@ -16,7 +16,7 @@ internal sealed class SharedLeaseTests
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Six_thousand_processes_that_overwrite_one_key_leave_one_lease()
     {
         ILoomStore store = SuiteStore.Open();

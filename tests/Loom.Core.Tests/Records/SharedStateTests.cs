@@ -12,7 +12,7 @@ internal sealed class SharedStateTests
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     [Needs(Need.Replica)]
     public async Task Views_of_one_user_share_leases_and_ids([Values] bool usesAuth)
     {

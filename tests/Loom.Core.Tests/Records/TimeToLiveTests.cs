@@ -79,6 +79,7 @@ internal sealed class TimeToLiveTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Puts_share_leases_of_bounded_size()
     {
         ILoomStore store = SuiteStore.Open();

@@ -210,7 +210,7 @@ internal sealed class TurnTests : HotKeyFixture
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_process_that_renews_its_place_for_ever_fails_no_other_call()
     {
         await Store.TransactAsync(new Transaction([], [], []) { Turn = Request(1, TurnStep.Join, "n") });

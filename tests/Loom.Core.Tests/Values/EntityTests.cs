@@ -223,7 +223,7 @@ internal sealed class EntityTests
     }
 
     [Test]
-    [NUnit.Framework.Category(Tier.Slow)]
+    [NUnit.Framework.Category(Tier.Full)]
     [Needs(Need.OwnStore)]
     public void A_record_of_FSharp_with_options_is_stored_and_updated()
     {

@@ -12,7 +12,7 @@ namespace Loom.Jobs.Tests.Steps;
 public sealed class ChildTests
 {
     [TestCase(500)]
-    [TestCase(10_000, Category = Tier.Slow)]
+    [TestCase(10_000, Category = Tier.Full)]
     public async Task Many_children_work_of_which_some_may_fail(int count)
     {
         await using StepQueue queue = new();

@@ -89,7 +89,7 @@ public sealed class ReplayTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_long_workflow_is_not_replayed_for_each_child([Values(1, 2)] int workers)
     {
         await using StepQueue queue = new();

@@ -5,7 +5,7 @@ namespace Loom.Jobs.Tests.Steps;
 
 /// <summary>
 /// With LOOM_TRACE_TASKS=1, runs all tests of workflows while a listener traces tasks, as a profiler does. .NET then
-/// wraps each continuation, and a workflow must behave the same. <c>.ci/run</c> makes this second pass.
+/// wraps each continuation, and a workflow must behave the same. <c>.ci/run jobs</c> makes this second pass.
 /// </summary>
 [SetUpFixture]
 public static class TaskTracing

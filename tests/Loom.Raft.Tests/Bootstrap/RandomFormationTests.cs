@@ -34,7 +34,7 @@ public sealed class RandomFormationTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public void No_order_of_hellos_lets_emptied_voters_form_beside_a_standby_that_they_have_heard()
     {
         int runs = Enumerable.Range(0, 200).Count(seed => new Run(seed).EmptyAllVoters());

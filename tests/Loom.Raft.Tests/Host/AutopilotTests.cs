@@ -10,8 +10,8 @@ namespace Loom.Raft.Tests.Host;
 [Parallelizable(ParallelScope.All)]
 public sealed class AutopilotTests
 {
-    [TestCase(false)]
-    [TestCase(true, Category = Tier.Slow)]
+    [TestCase(false, Category = Tier.Full)]
+    [TestCase(true)]
     [Category(Tier.Slow)]
     public async Task A_standby_votes_while_a_voter_is_away(bool comesBackEmpty)
     {

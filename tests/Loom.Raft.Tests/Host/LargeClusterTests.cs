@@ -10,7 +10,7 @@ namespace Loom.Raft.Tests.Host;
 public sealed class LargeClusterTests
 {
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task An_emptied_member_of_a_full_cluster_waits_for_a_free_place_and_writes_go_on()
     {
         await using InProcessCluster<RaftNode> cluster = Listed(voters: 3, standbys: 60);

@@ -77,6 +77,7 @@ internal sealed class WrongClockTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_leader_and_an_observer_go_by_the_date_of_the_others_and_the_source_knows_the_observers_clock()
     {
         using Events log = new();

@@ -12,7 +12,7 @@ namespace Loom.Raft.Tests.Replica;
 public sealed class FurtherLossesTests
 {
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public void Writes_go_on_after_any_loss_that_the_status_allows()
     {
         int losses = 0;

@@ -9,6 +9,10 @@ public sealed partial class PromisesTests
     private static readonly string Page = Read("docs/contribute/promises.md");
     private static readonly string Protocol = Read("docs/contribute/protocol.md");
 
+    private static readonly ILookup<string?, string> Sources = WordsTests
+        .Files("tests", "*Tests.cs")
+        .ToLookup(Path.GetFileNameWithoutExtension);
+
     [TestCase("README.md", "Why you can trust it")]
     [TestCase("docs/contribute/architecture.md", "What Loom promises")]
     [TestCase("SECURITY.md", "What Loom promises")]
@@ -37,13 +41,10 @@ public sealed partial class PromisesTests
     [TestCase("docs/contribute/protocol.md")]
     public void Each_named_test_exists(string page)
     {
-        ILookup<string?, string> sources = WordsTests
-            .Files("tests", "*Tests.cs")
-            .ToLookup(Path.GetFileNameWithoutExtension);
         IEnumerable<string> missing = TestName()
             .Matches(Read(page))
             .Where(name =>
-                !sources[name.Groups["class"].Value]
+                !Sources[name.Groups["class"].Value]
                     .Any(file =>
                         name.Groups["method"] is not { Success: true } method
                         || Read(file).Contains($" {method.Value}(", StringComparison.Ordinal)
@@ -51,6 +52,19 @@ public sealed partial class PromisesTests
             )
             .Select(name => name.Value);
         Assert.That(missing, Is.Empty);
+    }
+
+    /// <summary>A test may move to the full tier only while another one checks its promise before each change.</summary>
+    [Test]
+    public void Each_promise_has_a_test_outside_the_full_tier()
+    {
+        IEnumerable<string> onlyInFullTier =
+            from row in Page.Split('\n')
+            where row.StartsWith('|') && TestName().IsMatch(row) && TestName().Matches(row).All(IsInFullTier)
+            select row.Split('|')[1].Trim();
+
+        // Only the full tier downloads Helm.
+        Assert.That(onlyInFullTier, Is.EqualTo(["The Helm chart starts with checked certificates between members."]));
     }
 
     /// <summary>The simulator's own tests compare mutations.txt with the sources.</summary>
@@ -83,6 +97,15 @@ public sealed partial class PromisesTests
         Assert.That(lacking, Is.Empty);
 
         static bool Has(string rule, string mark) => rule.Contains($"\n**{mark}**", StringComparison.Ordinal);
+    }
+
+    /// <summary>Returns whether the named test, or its class, has the attribute of the full tier.</summary>
+    private static bool IsInFullTier(Match name)
+    {
+        const string Attribute = @"\[Category\(Tier\.Full\)\]";
+        string onMethod = $@"    {Attribute}\n(    \[.*\n)*    public .* {name.Groups["method"]}\(";
+        return Sources[name.Groups["class"].Value]
+            .Any(file => Regex.IsMatch(Read(file), $@"\n({Attribute}|{onMethod})"));
     }
 
     private static string Read(string file) => File.ReadAllText(Path.Combine(TestRun.Repository, file));

@@ -12,6 +12,9 @@ namespace Loom.Scenarios.Drills;
 [Category(Tier.Slow)]
 public sealed class DrillTests
 {
+    /// <summary>The seed in which two of three members lose their disks. A plain run has only this drill.</summary>
+    private const int LostMajority = 1;
+
     private static IEnumerable<int> Seeds =>
         Environment
             .GetEnvironmentVariable("LOOM_DRILLS")
@@ -20,7 +23,8 @@ public sealed class DrillTests
             .ToArray()
             is [int first, int last]
             ? Enumerable.Range(first, last - first + 1)
-            : Enumerable.Range(0, TestRun.IsThorough ? Disasters.Kinds + 8 : 4);
+        : TestRun.IsThorough ? Enumerable.Range(0, Disasters.Kinds + 8)
+        : [LostMajority];
 
     [TestCaseSource(nameof(Seeds))]
     public async Task The_advice_of_Loom_leads_back_to_a_cluster_with_all_that_had_a_copy(int seed)

@@ -17,6 +17,7 @@ public sealed class FollowingTests
     private static readonly LoomLockOptions Lasting = new() { TimeToLive = TimeSpan.FromHours(1) };
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_fleet_follows_each_restore_and_never_goes_back()
     {
         await using Site site = await OneAsync();
@@ -107,6 +108,7 @@ public sealed class FollowingTests
 
     /// <summary>A busy machine only makes the wait longer, so the bound cannot fail by chance.</summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task A_client_does_not_leave_its_cluster_within_the_time_of_a_slow_election()
     {
         await using Site site = new(await Clusters.NewThree(null, "--election-timeout", "3s").ServeAsync());
@@ -164,7 +166,7 @@ public sealed class FollowingTests
 
     /// <summary>One member alone repeats its terms for certain: each start adds one.</summary>
     [TestCase(1)]
-    [TestCase(3)]
+    [TestCase(3, Category = Tier.Full)]
     public async Task Nothing_resumes_across_disks_that_went_back(int members)
     {
         await using Site site = await (members == 1 ? OneAsync() : ThreeAsync());
@@ -233,6 +235,7 @@ public sealed class FollowingTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_fleet_follows_neither_an_empty_cluster_nor_a_copy_and_goes_on_after_the_restore()
     {
         await using Site site = await OneAsync();
@@ -266,6 +269,7 @@ public sealed class FollowingTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task An_observer_keeps_its_newer_state_until_it_has_a_backup_of_it()
     {
         await using Site site = await OneAsync();

@@ -18,7 +18,7 @@ namespace Loom.Scenarios.Histories;
 public sealed class HostedFollowingTests
 {
     [TestCase(true)]
-    [TestCase(false)]
+    [TestCase(false, Category = Tier.Full)]
     public async Task Workers_leader_services_and_configuration_begin_anew(bool isObserver)
     {
         await using Site site = await OneAsync();
@@ -67,6 +67,7 @@ public sealed class HostedFollowingTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_schedule_that_was_deployed_after_the_backup_is_stored_again()
     {
         await using Site site = await OneAsync();
@@ -95,6 +96,7 @@ public sealed class HostedFollowingTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task The_advice_of_the_doctor_saves_what_only_an_observer_has()
     {
         await using Site site = await OneAsync();

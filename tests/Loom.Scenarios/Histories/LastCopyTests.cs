@@ -9,8 +9,9 @@ namespace Loom.Scenarios.Histories;
 [Category(Tier.Slow)]
 public sealed class LastCopyTests
 {
-    [Test]
-    public async Task The_old_members_stop_for_good_when_they_hear_of_their_successor([Values] bool runAlready)
+    [TestCase(true)]
+    [TestCase(false, Category = Tier.Full)]
+    public async Task The_old_members_stop_for_good_when_they_hear_of_their_successor(bool runAlready)
     {
         using ProcessCluster cluster = await Clusters.ThreeAsync();
         MemberProcess survivor = cluster["south"];
@@ -69,8 +70,9 @@ public sealed class LastCopyTests
         });
     }
 
-    [Test]
-    public async Task Lost_writes_are_a_critical_finding_that_names_the_last_copy([Values] bool isLogCut)
+    [TestCase(false)]
+    [TestCase(true, Category = Tier.Full)]
+    public async Task Lost_writes_are_a_critical_finding_that_names_the_last_copy(bool isLogCut)
     {
         using ProcessCluster cluster = await Clusters.ThreeAsync();
         MemberProcess holder = cluster["east"];

@@ -13,8 +13,9 @@ public sealed class LostValueTests
 {
     private const string Marker = "PRECIOUS";
 
-    [Test]
-    public async Task Jobs_maps_and_watches_go_on_around_it([Values] bool isObserver)
+    [TestCase(true)]
+    [TestCase(false, Category = Tier.Full)]
+    public async Task Jobs_maps_and_watches_go_on_around_it(bool isObserver)
     {
         await using Site site = await OneAsync();
         LoomClient client = await site.ConnectAsync();

@@ -34,7 +34,7 @@ public sealed class PatroniTests
         }
     }
 
-    [TestCase(false)]
+    [TestCase(false, Category = Tier.Full)]
     [TestCase(
         true,
         Description = "as a user who may nothing but what is its own; members that restart have forgotten its token"

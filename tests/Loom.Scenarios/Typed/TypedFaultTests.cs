@@ -90,6 +90,7 @@ public sealed class TypedFaultTests
     [TestCase(nameof(Anomaly.FailedButApplied), nameof(Transfers))]
     [TestCase(nameof(Anomaly.WrongState), nameof(Transfers))]
     [TestCase(nameof(Anomaly.Duplicate), nameof(SignUps))]
+    [Category(Tier.Full)]
     public async Task The_checker_finds_a_seeded_fault(string anomaly, string workload)
     {
         Anomaly seeded = Enum.Parse<Anomaly>(anomaly);
@@ -106,6 +107,7 @@ public sealed class TypedFaultTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task The_checker_finds_a_stall_of_one_process_although_all_data_is_right()
     {
         await using FleetRun run = new(fleet, new RunPlan("stall", [nameof(Transfers)]));

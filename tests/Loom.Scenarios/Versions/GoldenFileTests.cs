@@ -63,6 +63,7 @@ internal sealed class GoldenFileTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task The_next_release_can_write_its_files_once()
     {
         using ClusterLayout place = ClusterLayout.OfVoters(1);

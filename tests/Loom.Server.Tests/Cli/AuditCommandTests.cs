@@ -33,7 +33,7 @@ internal sealed class AuditCommandTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_shipper_that_goes_on_from_its_cursor_gets_each_change_once_however_the_node_is_killed()
     {
         ConcurrentDictionary<long, string> acknowledged = [];

@@ -186,7 +186,7 @@ internal sealed class CertsCommandTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_cluster_runs_on_the_folders_and_takes_renewed_files()
     {
         await SucceedAsync("init east1=127.0.0.1 west1=127.0.0.1 south1=127.0.0.1");
@@ -231,7 +231,7 @@ internal sealed class CertsCommandTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_rotation_shuts_a_leaked_key_out_and_each_step_works_with_the_one_before()
     {
         await SucceedAsync("init east1=127.0.0.1 west1=127.0.0.1 south1=127.0.0.1");

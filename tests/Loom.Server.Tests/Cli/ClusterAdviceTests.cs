@@ -11,7 +11,7 @@ namespace Loom.Server.Tests.Cli;
 internal sealed class ClusterAdviceTests
 {
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Members_that_are_missing_or_hold_other_data()
     {
         Interop.Require("etcdctl");

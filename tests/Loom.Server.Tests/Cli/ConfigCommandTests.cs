@@ -5,7 +5,7 @@ namespace Loom.Server.Tests.Cli;
 
 /// <summary>E13: <c>loom config</c> changes what real processes do, also after a crash of all, and on an emptied one.</summary>
 [TestFixture]
-[Category(Tier.Slow)]
+[Category(Tier.Full)]
 internal sealed class ConfigCommandTests
 {
     [Test]

@@ -10,7 +10,7 @@ namespace Loom.Server.Tests.Cli;
 /// of south1 count the reads that its lease has served.
 /// </summary>
 [TestFixture]
-[Category(Tier.Slow)]
+[Category(Tier.Full)]
 internal sealed partial class LeasedPrefixesTests
 {
     private const int South = 2;

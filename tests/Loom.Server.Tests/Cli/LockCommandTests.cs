@@ -118,7 +118,7 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_lease_that_cannot_be_renewed_stops_every_process()
     {
         using Relay relay = new(Node.Endpoint);

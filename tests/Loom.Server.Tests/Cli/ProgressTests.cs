@@ -36,7 +36,7 @@ internal sealed class ProgressTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task An_added_member_is_waited_for_and_can_then_lead()
     {
         int[] ports = FreePorts.Take(4);

@@ -8,7 +8,7 @@ namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: each tool shows the read lease of a far member. Method: only south1 reads, 200 ms from the others.</summary>
 [TestFixture]
-[Category(Tier.Slow)]
+[Category(Tier.Full)]
 internal sealed class ReadLeaseViewTests
 {
     private const int South = 2;

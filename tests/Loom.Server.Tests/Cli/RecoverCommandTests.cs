@@ -84,7 +84,7 @@ internal sealed partial class RecoverCommandTests
     /// is refused, and keeps it.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_new_cluster_may_begin_with_several_members_and_refuses_the_old_ones()
     {
         using ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], root);
@@ -147,7 +147,7 @@ internal sealed partial class RecoverCommandTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task The_advice_for_directories_without_a_state_names_only_what_was_not_tried()
     {
         using ProcessCluster cluster = await StoppedAsync();
@@ -171,7 +171,7 @@ internal sealed partial class RecoverCommandTests
 
     /// <summary>East1 and west1 acknowledge a write, and are lost. South1 and a backup of east1's disk lack it.</summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task An_old_copy_of_a_directory_does_not_prove_that_nothing_is_lost()
     {
         using ProcessCluster cluster = await StoppedAsync();
@@ -200,7 +200,7 @@ internal sealed partial class RecoverCommandTests
     /// be told apart.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_survivor_begins_no_cluster_until_every_other_voter_is_looked_at_or_named_as_lost()
     {
         using ProcessCluster cluster = await StoppedAsync();
@@ -252,7 +252,7 @@ internal sealed partial class RecoverCommandTests
     [TestCase("/restored")]
     [TestCase("/records")]
     [TestCase("/cluster")]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_recovery_that_is_killed_is_run_again(string moment)
     {
         const int Records = 1000;

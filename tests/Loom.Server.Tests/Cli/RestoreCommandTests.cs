@@ -191,7 +191,7 @@ internal sealed class RestoreCommandTests
     /// E1, S8: it begins from the backup no longer, but from what the others hand it, with what was written since.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_member_of_a_restored_cluster_that_loses_its_disk_is_filled_again()
     {
         ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], root);
@@ -235,7 +235,7 @@ internal sealed class RestoreCommandTests
 
     /// <summary>One from a backup that was taken later, one not restored at all.</summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Who_was_not_restored_from_the_same_file_is_refused_by_name()
     {
         string other = await BackupAsync(keys: 2, bytes: 1);
@@ -323,7 +323,7 @@ internal sealed class RestoreCommandTests
 
     /// <summary>Killed at points that are spread over the time of a whole one.</summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_restore_that_is_killed_leaves_what_is_refused_or_free_never_a_part_of_the_state()
     {
         const int Keys = 3000;

@@ -123,9 +123,10 @@ internal sealed class RevertTransactionTests : WithReverts
     }
 
     // The two accounts of a transfer lie far apart, so a revert in key order would put them into different steps.
-    [Test]
+    [TestCase("revert")]
+    [TestCase("keep", Category = Tier.Full)]
     [Category(Tier.Slow)]
-    public async Task A_bank_under_load_has_its_sum_at_every_revision([Values("keep", "revert")] string later)
+    public async Task A_bank_under_load_has_its_sum_at_every_revision(string later)
     {
         const int Pairs = 400;
         const int BusyPairs = 40;

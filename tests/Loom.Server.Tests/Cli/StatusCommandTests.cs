@@ -13,6 +13,7 @@ internal sealed class StatusCommandTests
     /// others hear it.
     /// </summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task An_embedded_member_is_not_taken_for_a_dead_one()
     {
         await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
@@ -40,6 +41,7 @@ internal sealed class StatusCommandTests
 
     /// <summary>Only the leader changes votes, and any member can be asked.</summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task Any_member_finds_out_what_the_leader_does_about_lost_voters()
     {
         await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();

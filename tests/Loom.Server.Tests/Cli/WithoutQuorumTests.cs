@@ -57,6 +57,7 @@ internal sealed class WithoutQuorumTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task The_tools_work_on_a_member_that_is_cut_off_and_an_old_password_opens_only_what_it_has()
     {
         await EnableUsersAsync();

@@ -33,6 +33,7 @@ internal sealed class DoctorOverTlsTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task Without_a_quorum_root_gets_the_facts_by_its_certificate()
     {
         Interop.Require("etcdctl");

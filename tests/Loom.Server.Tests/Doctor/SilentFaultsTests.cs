@@ -9,6 +9,7 @@ namespace Loom.Server.Tests.Doctor;
 internal sealed class SilentFaultsTests
 {
     [Test]
+    [Category(Tier.Full)]
     public async Task Backups_into_a_share_that_is_not_mounted_fail_and_doctor_and_status_say_so()
     {
         using ProcessCluster cluster = new(["east@east"]);

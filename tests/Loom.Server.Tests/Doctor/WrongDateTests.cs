@@ -18,8 +18,9 @@ internal sealed class WrongDateTests
     private static readonly TimeSpan Month = TimeSpan.FromDays(30);
     private static readonly TimeSpan Near = TimeSpan.FromMinutes(10);
 
-    [Test]
-    public async Task Jobs_schedules_and_backups_keep_their_times([Values(365, -365)] int days)
+    [TestCase(365)]
+    [TestCase(-365, Category = Tier.Full)]
+    public async Task Jobs_schedules_and_backups_keep_their_times(int days)
     {
         using ProcessCluster cluster = new(["east@east", "west@west", "south@south"]);
         string backups = Path.Combine(cluster.Root, "backups");
@@ -91,6 +92,7 @@ internal sealed class WrongDateTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task Between_two_dates_jobs_wait_until_the_clock_is_set()
     {
         using ProcessCluster cluster = new(["east@east", "west@west"]);

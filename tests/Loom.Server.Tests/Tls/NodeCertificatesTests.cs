@@ -111,7 +111,7 @@ internal sealed class NodeCertificatesTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_node_with_an_expired_certificate_lives_and_is_not_ready_until_it_is_renewed()
     {
         IssuedPair good = new(File.ReadAllText(folder["server.crt"]), File.ReadAllText(folder["server.key"]));

@@ -31,6 +31,7 @@ internal sealed class TrustTests
     public void DeleteFolder() => folder.Dispose();
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_command_over_TLS_calls_no_advertised_address_without_it()
     {
         using TcpListener cleartext = new(IPAddress.Loopback, 0);
@@ -76,6 +77,7 @@ internal sealed class TrustTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task Status_page_and_metrics_tell_of_an_expiring_certificate_and_a_withdrawn_CA_cuts_its_member_off()
     {
         using Issuer old = Issuer.New("old CA", TimeSpan.FromDays(2));
@@ -182,6 +184,7 @@ internal sealed class TrustTests
 
     /// <summary>Method: a port takes three seconds for its handshake, as a busy node does. Any response shows that the command waited.</summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task A_connection_may_take_as_long_as_the_timeout_says()
     {
         using TcpListener busy = new(IPAddress.Loopback, 0);

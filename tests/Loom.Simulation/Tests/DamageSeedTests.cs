@@ -11,7 +11,7 @@ internal sealed class DamageSeedTests
     [Category(Tier.Slow)]
     public void Damage_on_all_members_at_once_loses_no_value()
     {
-        SeedReport[] reports = new SeedReport[TestRun.IsThorough ? 200 : 60];
+        SeedReport[] reports = new SeedReport[TestRun.IsThorough ? 200 : 20];
         Parallel.For(
             0,
             reports.Length,

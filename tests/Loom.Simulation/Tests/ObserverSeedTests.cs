@@ -12,7 +12,7 @@ internal sealed class ObserverSeedTests
     [Category(Tier.Slow)]
     public void Observers_that_join_hang_and_die_break_no_promise()
     {
-        SeedReport[] reports = new SeedReport[TestRun.IsThorough ? 200 : 60];
+        SeedReport[] reports = new SeedReport[TestRun.IsThorough ? 200 : 30];
         Parallel.For(
             0,
             reports.Length,

@@ -12,7 +12,7 @@ namespace Loom.Simulation.Tests;
 internal sealed class SeedTests
 {
     // More where there is time: LOOM_ROUNDS, .ci/run full.
-    private static readonly int Seeds = TestRun.IsThorough ? 300 : 100;
+    private static readonly int Seeds = TestRun.IsThorough ? 300 : 40;
     private static readonly int SeedsInTwoProcesses = TestRun.IsThorough ? 20 : 5;
 
     /// <summary>Bugs that seeds found, by the table in docs/contribute/reliability.md: each stays a test for ever.</summary>

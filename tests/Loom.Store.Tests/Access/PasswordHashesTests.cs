@@ -49,7 +49,7 @@ internal sealed class PasswordHashesTests
     /// as long as with one; to say no at once takes a thousandth.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_password_of_nobody_takes_as_long_as_one_of_a_user()
     {
         PasswordHashes hashes = new(cost: 10);
@@ -74,7 +74,7 @@ internal sealed class PasswordHashesTests
 
     /// <summary>
     /// Goal: the member's other threads go first, and none of them becomes slow with it. Method: the system names each
-    /// thread's priority, while a long hash runs and after it.
+    /// thread's priority, while a hash runs and after it.
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
@@ -86,25 +86,33 @@ internal sealed class PasswordHashesTests
         }
 
         int usual = Thread("/proc/self/task/" + Environment.ProcessId).Nice;
-        Task<bool> hash = new PasswordHashes(cost: 13).VerifyAsync("secret", default, "", default).AsTask();
+        PasswordHashes hashes = new(cost: 9);
         HashSet<string> yielding = [];
-        while (!hash.IsCompleted)
-        {
-            yielding.UnionWith(
-                Directory
-                    .GetDirectories("/proc/self/task")
-                    .Select(Thread)
-                    .Where(thread => thread.Nice > usual)
-                    .Select(thread => thread.Name)
-            );
 
-            // Each look reads hundreds of files, and takes the processor from the very hash that it waits for.
-            await Task.WhenAny(hash, Task.Delay(yielding.Count == 0 ? 5 : 500));
-        }
+        // A busy machine gives such a thread little time, so the hash is short. One that ends unseen is repeated.
+        await Wait.UntilAsync(async () =>
+        {
+            Task<bool> hash = hashes.VerifyAsync("secret", default, "", default).AsTask();
+            while (yielding.Count == 0 && !hash.IsCompleted)
+            {
+                yielding.UnionWith(ThreadsNicerThan(usual));
+                await Task.WhenAny(hash, Task.Delay(5));
+            }
+
+            Assert.That(await hash, Is.False);
+            return yielding.Count > 0;
+        });
+        yielding.UnionWith(ThreadsNicerThan(usual));
 
         Assert.That(yielding, Is.EqualTo((string[])["loom password"]));
-        Assert.That(await hash, Is.False);
     }
+
+    private static IEnumerable<string> ThreadsNicerThan(int nice) =>
+        Directory
+            .GetDirectories("/proc/self/task")
+            .Select(Thread)
+            .Where(thread => thread.Nice > nice)
+            .Select(thread => thread.Name);
 
     private static (string Name, int Nice) Thread(string directory)
     {

@@ -17,7 +17,7 @@ internal sealed class HugeEntryTests
     private long index;
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public void A_delete_of_many_keys_is_seen_whole_holds_up_no_reader_and_travels_in_snapshots()
     {
         using LoomStateMachine machine = Open();

@@ -124,7 +124,7 @@ internal sealed class FaultyStorageTests : BackupFolderTest
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_call_that_never_returns_runs_into_the_timeout(
         [Values("List", "Write", "OpenRead", "Read", "Publish")] string step
     )

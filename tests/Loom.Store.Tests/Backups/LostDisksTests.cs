@@ -68,7 +68,7 @@ internal sealed class LostDisksTests : BackupFolderTest
     }
 
     [TestCase(false)]
-    [TestCase(true)]
+    [TestCase(true, Category = Tier.Full)]
     public async Task One_emptied_member_joins_its_cluster(bool isRestored)
     {
         RecordedLog log = new(LogLevel.Error);

@@ -88,7 +88,7 @@ internal sealed class HostStartTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task An_embedded_first_member_that_was_emptied_serves_the_data_of_its_cluster()
     {
         ClusterLayout layout = new(["m0", "m1", "m2"]);

@@ -30,7 +30,7 @@ internal sealed class ListedMembersTests
     /// Each server was started without its list, formed a cluster of one and took writes. Then the list is given.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Members_that_began_alone_are_told_so_and_become_one_cluster_of_a_backup()
     {
         string backup = Path.Combine(layout.Root, "backup");
@@ -81,7 +81,7 @@ internal sealed class ListedMembersTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_goal_that_the_cluster_was_not_formed_with_is_told()
     {
         await StartAllAsync("", Is.Null);

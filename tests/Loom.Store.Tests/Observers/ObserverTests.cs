@@ -95,6 +95,7 @@ internal sealed class ObserverTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task AnObserverLeavesASourceThatIsSilentAndReturnsWhenItResponds()
     {
         string behind = $"127.0.0.1:{FreePorts.Take()}";
@@ -118,6 +119,7 @@ internal sealed class ObserverTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task ASourceThatIsCutOffHangsUpBeforeItRefusesCallsButGoesOnWithACopy()
     {
         await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync(options =>
@@ -151,6 +153,7 @@ internal sealed class ObserverTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task WithoutAQuorumAnObserverServesLocalReadsAndGoesOnWhenTheMembersReturn()
     {
         await using InProcessCluster<LoomStore> cluster = await StoreKind.StartThreeAsync();

@@ -145,7 +145,7 @@ internal sealed class AuthRestartTests
     /// Method: a token of four seconds, used on one member for ten.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task A_token_in_use_on_one_member_lives_on_all()
     {
         await using InProcessCluster<LoomStore> cluster = await OpenThreeAsync(TimeSpan.FromSeconds(4));

@@ -44,6 +44,7 @@ internal sealed class ClusterRepairTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_backup_a_compare_and_an_observer_each_get_the_record_that_they_meet()
     {
         await using InProcessCluster<LoomStore> cluster = await StartAsync();
@@ -66,6 +67,7 @@ internal sealed class ClusterRepairTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_value_that_is_damaged_everywhere_harms_no_other_key_and_can_be_written_again()
     {
         await using InProcessCluster<LoomStore> cluster = await StartAsync();
@@ -94,6 +96,7 @@ internal sealed class ClusterRepairTests
 
     /// <summary>The observer's own copy lets the compare into the log. Until a member has that copy, all appliers wait.</summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task An_observer_gives_the_last_copy_to_members_whose_appliers_wait()
     {
         await using InProcessCluster<LoomStore> cluster = await StartAsync();

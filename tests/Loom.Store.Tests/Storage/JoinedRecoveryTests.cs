@@ -12,8 +12,10 @@ internal sealed class JoinedRecoveryTests
 {
     private const int Keys = 200;
 
-    [Test]
-    public async Task Records_that_are_lost_with_their_hints_come_from_the_other_directories([Values] bool haveGivenUp)
+    [TestCase(false)]
+    [TestCase(true)]
+    [Category(Tier.Full)]
+    public async Task Records_that_are_lost_with_their_hints_come_from_the_other_directories(bool haveGivenUp)
     {
         await using InProcessCluster<LoomStore> cluster = await WrittenAsync();
         string[] directories = await StopAsync(cluster);
@@ -54,6 +56,7 @@ internal sealed class JoinedRecoveryTests
 
     /// <summary>The other two have lost a value. The third has it, and cannot open its state.</summary>
     [Test]
+    [Category(Tier.Full)]
     public async Task A_member_keeps_the_last_copy_of_a_value_from_the_state_that_it_gives_up()
     {
         await using InProcessCluster<LoomStore> cluster = await WrittenAsync();

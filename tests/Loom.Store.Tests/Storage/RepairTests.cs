@@ -176,6 +176,7 @@ internal sealed class RepairTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_page_with_a_lost_value_is_given_back_and_a_restart_still_names_the_key()
     {
         await FillAsync(Large);

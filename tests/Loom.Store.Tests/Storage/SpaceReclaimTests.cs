@@ -24,6 +24,7 @@ internal sealed class SpaceReclaimTests
     public void TearDown() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Full)]
     public void After_nine_tenths_are_compacted_the_files_are_at_most_half_as_large_again_as_what_is_live()
     {
         const int Keys = 15_000,

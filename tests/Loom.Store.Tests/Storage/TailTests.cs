@@ -57,8 +57,9 @@ internal sealed class TailTests
         await Wait.UntilAsync(() => store.IndexesOf("users")[1].IsBuilt);
     }
 
-    [Test]
-    public async Task An_erase_leaves_no_value_that_was_indexed([Values] bool dropsFirst)
+    [TestCase(true)]
+    [TestCase(false, Category = Tier.Full)]
+    public async Task An_erase_leaves_no_value_that_was_indexed(bool dropsFirst)
     {
         await Plain.PutAsync(1, new("secret-of-a-fill-key", ""));
         await ByEmail.RebuildAsync();

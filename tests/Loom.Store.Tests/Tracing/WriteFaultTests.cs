@@ -12,6 +12,7 @@ internal sealed class WriteFaultTests
     private static readonly string[] Voters = ["east1", "west1", "south1"];
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_long_link_is_the_cause_on_the_leader_on_a_follower_and_on_a_standby()
     {
         TimeSpan distance = TimeSpan.FromMilliseconds(100);
@@ -96,6 +97,7 @@ internal sealed class WriteFaultTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task An_election_is_the_cause_and_the_report_is_of_the_new_term()
     {
         await using InProcessCluster<LoomStore> cluster = NewCluster(new SlowStoreKind());
@@ -120,6 +122,7 @@ internal sealed class WriteFaultTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_member_that_is_down_is_named_and_a_write_that_fails_is_reported()
     {
         await using InProcessCluster<LoomStore> cluster = NewCluster(new SlowStoreKind());

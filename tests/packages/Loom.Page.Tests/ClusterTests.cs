@@ -14,6 +14,7 @@ internal sealed class ClusterTests : BrowserTest
     private ILocator Dialog => Tab.GetByRole(AriaRole.Dialog);
 
     [Test]
+    [Category(Tier.Full)]
     public async Task The_page_follows_the_loss_of_one_datacenter_of_the_quorum_and_of_its_own_member()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync(
@@ -145,6 +146,7 @@ internal sealed class ClusterTests : BrowserTest
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_setting_changes_only_after_its_dry_run()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");

@@ -68,6 +68,7 @@ internal sealed class JobTests : BrowserTest
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task An_operator_pages_from_the_newest_job_filters_and_sees_what_each_waits_for()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
@@ -120,6 +121,7 @@ internal sealed class JobTests : BrowserTest
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task An_operator_cancels_chosen_rows_that_have_moved_and_then_all_that_match()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
@@ -148,6 +150,7 @@ internal sealed class JobTests : BrowserTest
 
     [TestCase("Retry all dead jobs", 2)]
     [TestCase("Delete all dead jobs", 0)]
+    [Category(Tier.Full)]
     public async Task An_operator_acts_on_all_dead_jobs(string button, int waiting)
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
@@ -185,6 +188,7 @@ internal sealed class JobTests : BrowserTest
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task An_operator_pauses_a_schedule_and_runs_it_now_unless_it_skips_for_its_last_job()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
@@ -267,6 +271,7 @@ internal sealed class JobTests : BrowserTest
 
     [TestCase("run", true)]
     [TestCase("skip", false)]
+    [Category(Tier.Full)]
     public async Task An_operator_ends_a_job_by_force(string undo, bool isUndone)
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
@@ -284,6 +289,7 @@ internal sealed class JobTests : BrowserTest
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_long_timeline_is_cut_and_keeps_the_step_that_has_failed()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
@@ -308,6 +314,7 @@ internal sealed class JobTests : BrowserTest
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_search_stops_among_many_jobs_and_says_so_and_a_state_or_a_prefix_reaches_further()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
@@ -345,6 +352,7 @@ internal sealed class JobTests : BrowserTest
     [TestCase("""{"action":"pause","queue":"a/b","apply":true}""", HttpStatusCode.BadRequest)]
     [TestCase("""{"action":"trigger","queue":"mail","id":"none","apply":true}""", HttpStatusCode.NotFound)]
     [TestCase("""{"action":"purge","queue":"mail","apply":true}""", HttpStatusCode.BadRequest)]
+    [Category(Tier.Full)]
     public async Task What_cannot_be_done_is_refused(string body, HttpStatusCode status)
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");

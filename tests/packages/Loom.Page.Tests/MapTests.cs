@@ -13,7 +13,7 @@ namespace Loom.Page.Tests;
 internal sealed class MapTests : BrowserTest
 {
     [TestCase(ColorScheme.Light, 1280)]
-    [TestCase(ColorScheme.Dark, 360)]
+    [TestCase(ColorScheme.Dark, 360, Category = Tier.Full)]
     public async Task The_list_leads_to_a_map_and_its_index_to_the_history_of_a_record(ColorScheme scheme, int width)
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");

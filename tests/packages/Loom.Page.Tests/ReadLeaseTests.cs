@@ -10,6 +10,7 @@ namespace Loom.Page.Tests;
 internal sealed class ReadLeaseTests : BrowserTest
 {
     [Test]
+    [Category(Tier.Full)]
     public async Task The_page_shows_the_holder_and_its_share_of_local_reads()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind

@@ -28,7 +28,7 @@ internal sealed class ViewTests : BrowserTest
         ("events", "Events", "east1"),
     ];
 
-    [TestCase(ColorScheme.Light, 1280)]
+    [TestCase(ColorScheme.Light, 1280, Category = Tier.Full)]
     [TestCase(ColorScheme.Dark, 360)]
     public async Task Every_view_has_its_rows_fits_the_window_and_passes_axe(ColorScheme scheme, int width)
     {

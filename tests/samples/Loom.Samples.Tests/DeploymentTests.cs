@@ -28,6 +28,7 @@ public sealed class DeploymentTests
     ];
 
     [Test]
+    [Category(Tier.Full)]
     public async Task The_sample_is_deployed_forth_and_back_while_a_datacenter_dies()
     {
         string built = GetType().Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;

@@ -18,6 +18,7 @@ public sealed class SampleTests
             .Order(StringComparer.Ordinal);
 
     [TestCaseSource(nameof(Names))]
+    [Category(Tier.Full)]
     public async Task The_claim_of_a_sample_holds(string name)
     {
         string command = $"dotnet run --project samples/{name}";

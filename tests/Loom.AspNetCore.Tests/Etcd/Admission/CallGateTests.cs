@@ -205,7 +205,7 @@ internal sealed class CallGateTests
 
     /// <summary>The pool is that of a heap of 768 MiB, and the event is twice the user's share for events.</summary>
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task One_user_gets_an_event_on_five_thousand_streams()
     {
         await using TestNode node = await StartAsync(192 << 20);

@@ -180,6 +180,7 @@ internal sealed class SignedTokensTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task Etcdctl_works_with_users_over_three_members()
     {
         Interop.Require("etcdctl");

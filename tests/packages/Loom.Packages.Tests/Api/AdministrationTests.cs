@@ -75,7 +75,7 @@ internal sealed class AdministrationTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
+    [Category(Tier.Full)]
     public async Task Leadership_and_votes_move_and_a_risky_change_needs_a_reason()
     {
         await using InProcessCluster<WebApplication> fleet = await WebServers.StartAsync(3, (_, _) => { });

@@ -218,6 +218,7 @@ internal sealed class DistributedCacheTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task An_expired_entry_leaves_the_store_though_no_caller_reads_it()
     {
         await Cache.SetStringAsync("kept", "1");

@@ -52,6 +52,7 @@ internal sealed class TwoSilosTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task Grains_keep_their_state_and_reminders_when_the_leader_is_killed_and_when_a_silo_dies_with_its_member()
     {
         List<ICounter> counters = [];
