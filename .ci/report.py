@@ -1,7 +1,8 @@
 """Prints the end of a run of .ci/run: the time of each stage, the slowest tests, each failure, and the counts.
 
-Usage: report.py FOLDER
-The folder has the trx files, suites.log, and what .ci/measure has noted. Exit 0 only if nothing has failed.
+Usage: report.py FOLDER STAGE...
+The folder has the trx files, suites.log, and what .ci/measure has noted.
+Exit 0 only if each of the stages has run, and nothing has failed.
 """
 
 import json
@@ -88,7 +89,7 @@ def print_suites(lines):
     return sum(bool(re.match(r"\w+ PASS", line)) for line in lines), len(failures)
 
 
-def main(folder):
+def main(folder, stages):
     measurements = [json.loads(line) for line in (folder / "measurements.jsonl").read_text().splitlines()]
     print_times(measurements)
     passed_tests, failed_tests = print_tests(sorted(folder.glob("*.trx")))
@@ -96,11 +97,15 @@ def main(folder):
 
     passed = passed_tests + passed_in_suites
     failed = failed_tests + failed_in_suites
+    succeeded = {one["name"] for one in measurements if not one["failed"]}
+    unfinished = [stage for stage in stages if stage not in succeeded]
+    if unfinished:
+        print(f"== stages that have failed, or have not run: {' '.join(unfinished)}")
     if failed == 0:
         # A stage can fail without a failed test, as when a test process ends.
-        failed = sum(one["failed"] for one in measurements if one["inside"] is None)
+        failed = len(unfinished)
     print(f"{passed} passed, {failed} failed")
     return 0 if passed > 0 and failed == 0 else 1
 
 
-sys.exit(main(Path(sys.argv[1])))
+sys.exit(main(Path(sys.argv[1]), sys.argv[2:]))
