@@ -152,16 +152,24 @@ internal sealed class RevertTests : WithReverts
     [Test]
     public async Task It_goes_back_to_a_time_that_the_history_shows()
     {
-        await PutAsync("a", "good");
-        long second = Node.Store.Time.GetUtcNow().ToUnixTimeSeconds();
-        await Wait.UntilAsync(() => Node.Store.Time.GetUtcNow().ToUnixTimeSeconds() > second);
-        await PutAsync("a", "garbage");
+        // The history shows the second in which the garbage was written, and --at means the start of that second. A write
+        // in its very first millisecond has happened by then, so the test repeats the writes if that may be the case.
+        await Wait.UntilAsync(async () =>
+        {
+            await PutAsync("a", "good");
+            long nextSecond = (Milliseconds() / 1000) + 1;
+            await Wait.UntilAsync(() => Milliseconds() > nextSecond * 1000);
+            await PutAsync("a", "garbage");
+            return Milliseconds() / 1000 == nextSecond;
+        });
         string time = (await LoomAsync("history a")).Output.Split('\t')[1];
 
         Assert.That((await LoomAsync($"get a --at {time} --value-only")).Output, Is.EqualTo("good\n"));
         Assert.That((await LoomAsync($"revert a --at {time} --yes")).Code, Is.Zero);
         Assert.That(All(), Is.EqualTo((string[])["a=good"]));
         Assert.That((await LoomAsync("revert a --at -1h")).Error, Does.StartWith("error LOOM1012: "));
+
+        long Milliseconds() => Node.Store.Time.GetUtcNow().ToUnixTimeMilliseconds();
     }
 
     [Test]
