@@ -21,7 +21,7 @@ internal enum MapPart
 /// <remarks>
 /// <code>
 /// NAME/r/ID                  a record; ID is its key as text
-/// NAME/.version              exists once a record may have a version above 1
+/// NAME/.version              says whether a write must read the old record first
 /// NAME/~fill/SLOT/ID         a fill key, which only the store writes; its value is empty
 /// NAME/i/INDEX/VALUE 00 ID   the position of an entry; INDEX is IndexDefinition.Id
 /// </code>

@@ -5,8 +5,8 @@ public partial class LoomMap<TKey, TValue>
 {
     /// <summary>Inserts or replaces a record, together with its index entries. It stays until it is deleted.</summary>
     /// <remarks>
-    /// A put replaces the whole record, with its time to live and any JSON properties that your type does not know. To
-    /// change a record and keep those, use <see cref="UpdateAsync"/>.
+    /// A put replaces all properties of your type, and the time to live. It keeps the JSON properties that your type does not
+    /// know, as an SQL <c>UPDATE</c> leaves the other columns. Where it cannot, it fails with OutdatedMap.
     /// </remarks>
     /// <returns>The revision of the write.</returns>
     /// <exception cref="UniqueViolationException">Another record has one of its unique values. Nothing was

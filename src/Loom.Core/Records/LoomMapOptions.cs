@@ -16,7 +16,7 @@ public sealed class LoomMapOptions
 
     /// <summary>
     /// Whether the map compares its classes with the stored records before it uses them. The default is true. With false, the rename
-    /// of a property silently reads its default, as for a plain key. That is for an application with more than about 12,000 maps.
+    /// of a property may silently read its default, as for a plain key, and each put reads the old record first. That is for an application with more than about 12,000 maps.
     /// </summary>
     public bool ChecksShape { get; set; } = true;
 

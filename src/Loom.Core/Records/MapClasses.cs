@@ -31,37 +31,14 @@ internal sealed record MapClasses(
     ReadClass? Upgrades
 )
 {
-    /// <summary>Throws ShapeMismatch unless each older version that was ever written has a class that reads it whole.</summary>
-    public void RequireUpgrades(MapShape stored, string map)
-    {
-        foreach (
-            (int version, ValueShape records) in stored.Versions.Where(one =>
-                one.Key < Version && one.Key <= stored.WrittenVersion
-            )
-        )
-        {
-            ReadClass reader = Upgrades?.Find(version) ?? throw ShapeErrors.NoUpgrade(map, version);
-            if (reader.Records is { } own)
-            {
-                new ShapeRules(records, own, new(map, own.Format, nextVersion: null), writes: false).CheckWhole();
-            }
-        }
-    }
-
-    /// <summary>
-    /// Throws ShapeMismatch after a rollback behind a version that has moved members. An index on one of them would silently lack the
-    /// newer records, and accept their unique values again.
-    /// </summary>
-    public void RequireCurrent(MapShape stored, string map)
-    {
-        if (
-            stored.WrittenVersion > Version
-            && MembersMissingFrom(stored.Versions.GetValueOrDefault(stored.WrittenVersion)).Any()
-        )
-        {
-            throw ShapeErrors.Outdated(map, stored.WrittenVersion);
-        }
-    }
+    /// <summary>Returns a ShapeMismatch for each reason why these classes may not use a map with this stored shape.</summary>
+    /// <param name="stored">The stored shape.</param>
+    /// <param name="map">The name of the map, for the errors.</param>
+    /// <param name="writes">Whether the classes want to write, and not only to read.</param>
+    public IEnumerable<LoomException> RefusalsBy(MapShape stored, string map, bool writes) =>
+        IsOutdatedBy(stored)
+            ? [ShapeErrors.Outdated(map, stored.WrittenVersion)]
+            : [.. RefusalsOfUpgrades(stored, map), .. ToShape().RefusalsBy(stored, map, writes)];
 
     /// <summary>Returns the stored names of the members that some older version does not have in the same place.</summary>
     public IEnumerable<string> MembersOfUpgrades()
@@ -90,6 +67,32 @@ internal sealed record MapClasses(
 
         return new(KeyShapes.Of(Key), versions) { WrittenVersion = OlderVersion ?? Version };
     }
+
+    /// <summary>Each older version that was ever written needs a class that reads it whole.</summary>
+    private IEnumerable<LoomException> RefusalsOfUpgrades(MapShape stored, string map) =>
+        stored
+            .Versions.Where(one => one.Key < Version && one.Key <= stored.WrittenVersion)
+            .SelectMany(one =>
+                Upgrades?.Find(one.Key) switch
+                {
+                    null => [ShapeErrors.NoUpgrade(map, one.Key)],
+                    { Records: { } own } => new ShapeRules(
+                        one.Value,
+                        own,
+                        new(map, own.Format, nextVersion: null),
+                        ClassUse.Upgrade
+                    ).Refusals(),
+                    _ => [],
+                }
+            );
+
+    /// <summary>
+    /// Returns whether this is a rollback behind a version that has moved members. An index on one of them would silently lack the
+    /// newer records, and accept their unique values again.
+    /// </summary>
+    private bool IsOutdatedBy(MapShape stored) =>
+        stored.WrittenVersion > Version
+        && MembersMissingFrom(stored.Versions.GetValueOrDefault(stored.WrittenVersion)).Any();
 
     private IEnumerable<string> MembersMissingFrom(ValueShape? other) =>
         Records is null

@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Shapes;
 
 namespace Loom.Core.Records;
 
@@ -50,7 +51,7 @@ internal sealed partial class MapLayout<TKey, TValue>
         };
         VersionKey = Indexes.Keys.Version;
         recordPrefixBytes = Indexes.Keys.Record([]);
-        format = new(serializer);
+        format = new(options.ChecksShape && serializer is JsonValues<TValue> json ? json.WithShape : serializer);
         this.readKey = readKey;
     }
 
@@ -64,21 +65,12 @@ internal sealed partial class MapLayout<TKey, TValue>
 
     public ShapeGuard Shape => Indexes.Shape;
 
-    /// <summary>
-    /// A marker key that exists once a record of the map may have a version above 1. From then on, each write must read
-    /// the old record first.
-    /// </summary>
+    /// <summary>The key that says whether a write must read the old record first (<see cref="Records.VersionKey"/>).</summary>
     public byte[] VersionKey { get; }
 
     public int Version => format.Version;
 
     public ILoomSerializer<TValue> Serializer => format.Serializer;
-
-    /// <summary>
-    /// Whether a write has found that the map may have records with a version above 1 (<see cref="VersionKey"/>), so
-    /// that the next writes read the old record first. This only saves failed attempts.
-    /// </summary>
-    public bool HasVersions { get; set; }
 
     public void SetVersion(int version)
     {
@@ -152,8 +144,15 @@ internal sealed partial class MapLayout<TKey, TValue>
     /// <param name="next">Its new value, or null to delete it.</param>
     /// <param name="lease">Its new lease. With null, an update keeps the lease that the record has.</param>
     /// <param name="old">The stored record, if the writer has read it.</param>
-    /// <exception cref="LoomException">OutdatedMap: the stored record has a higher version.</exception>
-    public Operation WriteOf(string id, NewRecord? next, LeaseId? lease, KeyValue? old = null)
+    /// <param name="unknown">What the stored shape says about the members that the map's class lacks.</param>
+    /// <exception cref="LoomException">OutdatedMap: the stored record has a higher version, or members that cannot be kept.</exception>
+    public Operation WriteOf(
+        string id,
+        NewRecord? next,
+        LeaseId? lease,
+        KeyValue? old = null,
+        UnknownMembers? unknown = null
+    )
     {
         _ = Indexes.All;
         if (old is not null && RecordVersion.Split(old.Value).Version is var stored && stored > Version)
@@ -166,7 +165,7 @@ internal sealed partial class MapLayout<TKey, TValue>
             return new DeleteOperation(KeyRange.Single(KeyOf(id)));
         }
 
-        byte[] value = format.Write(RecordPrefix + id, next, old);
+        byte[] value = format.Write(RecordPrefix + id, next, old, unknown ?? UnknownMembers.NotListed);
         RequireSameInOlderVersion(id, value, next.Indexed);
         return new PutOperation(KeyOf(id), value)
         {

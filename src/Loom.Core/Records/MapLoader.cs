@@ -89,13 +89,29 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         }
     }
 
+    private async ValueTask WriteAsync(LoomTransaction t, List<(string Id, NewRecord Next)> batch)
+    {
+        // Each put reads its old record then. Through a client, this one request serves all those reads.
+        if (
+            writer.Store is not ILoomLocalStore
+            && !await MapWrites.AllowsBlindPutAsync(map, t.Reader).ConfigureAwait(false)
+        )
+        {
+            await t
+                .Reader.ForQuery()
+                .GetManyAsync(batch.Select(one => map.KeyOf(one.Id)), default, ct)
+                .ConfigureAwait(false);
+        }
+
+        batch.ForEach(one => t.Write(map, one.Id, one.Next, null));
+    }
+
     private async Task SendAsync(List<(string Id, NewRecord Next)> batch)
     {
         try
         {
             CommitLoop loop = writer.Loop with { Timeout = map.Indexes.Timeout };
-            await loop.RunAsync((LoomTransaction t) => batch.ForEach(one => t.Write(map, one.Id, one.Next, null)), ct)
-                .ConfigureAwait(false);
+            await loop.RunAsync((LoomTransaction t) => WriteAsync(t, batch), ct).ConfigureAwait(false);
             stored += batch.Count;
         }
         catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code) && batch.Count > 1)

@@ -6,19 +6,13 @@ namespace Loom.Core.Records;
 /// Runs the writes of a map that are a transaction of their own, such as <c>PutAsync</c> and <c>DeleteAsync</c>.
 /// </summary>
 /// <remarks>
-/// A put or a delete first tries a blind write, which reads nothing. Its condition is that the map has no versioned
-/// records, because a record of a higher version must not be replaced. If that condition fails, or the store refuses a
-/// put because of an index, the write goes through the <see cref="CommitLoop"/>.
+/// A put or a delete first tries a blind write, which reads nothing. Its condition is that the map's <see cref="VersionKey"/> has
+/// not changed, because the old record might otherwise have a higher version or members to keep. If that condition fails, or the
+/// store refuses a put because of an index, the write goes through the <see cref="CommitLoop"/>.
 /// </remarks>
 internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer)
 {
     private readonly Writer writer = writer with { Timeout = map.Indexes.Timeout };
-
-    /// <summary>
-    /// Whether a write can skip reading the old record, because no record of the map is known to have a version above
-    /// 1.
-    /// </summary>
-    private bool IsBlind => map.Version == 1 && !map.HasVersions;
 
     public async Task<Revision> PutAsync(string id, TValue value, LeaseId lease, CancellationToken ct)
     {
@@ -88,10 +82,11 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     {
         writer.ThrowIfInTransaction();
         await map.Shape.CheckReadAsync(writer.Store, hasRecord: false, ct).ConfigureAwait(false);
-        if (IsBlind)
+        VersionKey seen = map.Shape.SeenIn(writer.Store)?.Key ?? default;
+        if (map.Version == 1 && !seen.RequiresRead)
         {
             Transaction delete = new(
-                [Missing(map.VersionKey), Exists(map.KeyOf(id))],
+                [seen.IsUnchanged(map.VersionKey), Exists(map.KeyOf(id))],
                 [map.WriteOf(id, null, null)],
                 []
             );
@@ -100,14 +95,17 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
                 return true;
             }
 
-            // One of the two conditions has failed. This store has applied the attempt, and the version key is never
-            // deleted. So if that key is missing now, it was the record that was missing.
-            if (await writer.Store.GetAsync(map.VersionKey, ReadConsistency.Local, ct).ConfigureAwait(false) is null)
+            // One of the two conditions has failed. This store has applied the attempt, and the version key never gets an
+            // earlier value again. So if that key is unchanged now, it was the record that was missing.
+            VersionKey now = VersionKey.Of(
+                await writer.Store.GetAsync(map.VersionKey, ReadConsistency.Local, ct).ConfigureAwait(false)
+            );
+            if (now == seen)
             {
                 return false;
             }
 
-            map.HasVersions = true;
+            await map.Shape.LookAsync(writer.Store, now, ct).ConfigureAwait(false);
         }
 
         KeyValue? old = null;
@@ -128,17 +126,15 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             await map.Shape.CheckWriteAsync(writer.Store, pauseAfter: null, ct).ConfigureAwait(false);
         }
 
-        if (IsBlind)
+        if (map.Version == 1 && map.Shape.SeenIn(writer.Store) is { AllowsBlindPut: true } seen)
         {
-            Transaction put = new([Missing(map.VersionKey)], [map.WriteOf(id, next, lease)], []);
+            Transaction put = new([seen.Key.IsUnchanged(map.VersionKey)], [map.WriteOf(id, next, lease)], []);
             try
             {
                 if (await writer.Keys.TransactAsync(put, ct).ConfigureAwait(false) is { Succeeded: true } result)
                 {
                     return result.Revision;
                 }
-
-                map.HasVersions = true;
             }
             catch (LoomException refusal) when (IndexRefusal.Is(refusal))
             {

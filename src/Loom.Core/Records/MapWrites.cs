@@ -2,7 +2,7 @@ namespace Loom.Core.Records;
 
 /// <summary>
 /// Builds the write of one record inside a transaction. The store maintains the index entries, so the old record is
-/// read only if the new bytes depend on it, or if it may have a version that this process must not replace.
+/// read only if it may have members that this process must keep, or a version that it must not replace.
 /// </summary>
 internal static class MapWrites
 {
@@ -21,7 +21,13 @@ internal static class MapWrites
     )
     {
         bool readsOld =
-            map.Version > 1 || next is { Basis: not 0 } || await HasVersionsAsync(map, reader).ConfigureAwait(false);
+            map.Version > 1
+            || next is { Basis: not 0 }
+            || (
+                next is null
+                    ? await HasVersionsAsync(map, reader).ConfigureAwait(false)
+                    : !await AllowsBlindPutAsync(map, reader).ConfigureAwait(false)
+            );
         KeyValue? old = readsOld ? await ReadOldAsync(reader, map.KeyOf(id)).ConfigureAwait(false) : null;
         return await AfterAsync(map, reader, id, next, lease, old).ConfigureAwait(false);
     }
@@ -52,13 +58,15 @@ internal static class MapWrites
     )
     {
         reader.Owner!.NoteWrite(map.Indexes);
-        Operation write = map.WriteOf(id, next, lease, old);
+        Operation write = next is null
+            ? map.WriteOf(id, null, lease, old)
+            : await PutOfAsync(map, reader, id, next, lease, old).ConfigureAwait(false);
 
-        // The first versioned record also creates the version key. From then on, older processes must read a record
+        // The first versioned record also empties the version key. From then on, older processes must read a record
         // before they replace it.
         return map.Version == 1 || next is null || await HasVersionsAsync(map, reader).ConfigureAwait(false)
             ? write
-            : new NestedOperation(new([], [new PutOperation(map.VersionKey, default), write], []));
+            : new NestedOperation(new([], [VersionKey.RequireReads(map.VersionKey), write], []));
     }
 
     /// <summary>
@@ -80,5 +88,42 @@ internal static class MapWrites
     }
 
     public static async ValueTask<bool> HasVersionsAsync<TKey, TValue>(MapLayout<TKey, TValue> map, Reader reader) =>
-        await reader.GetValueAsync(map.VersionKey).ConfigureAwait(false) is not null;
+        VersionKey.Of(await reader.GetValueAsync(map.VersionKey).ConfigureAwait(false)).RequiresRead;
+
+    /// <summary>Returns whether a put need not read the old record. The transaction commits only if that is still so.</summary>
+    public static async ValueTask<bool> AllowsBlindPutAsync<TKey, TValue>(MapLayout<TKey, TValue> map, Reader reader)
+    {
+        VersionKey key = VersionKey.Of(await reader.GetValueAsync(map.VersionKey).ConfigureAwait(false));
+        SeenShape seen =
+            map.Shape.SeenIn(reader.Store) is { } known && known.Key == key
+                ? known
+                : await map.Shape.LookAsync(reader.Store, key).ConfigureAwait(false);
+        return seen.AllowsBlindPut;
+    }
+
+    private static async ValueTask<Operation> PutOfAsync<TKey, TValue>(
+        MapLayout<TKey, TValue> map,
+        Reader reader,
+        string id,
+        NewRecord next,
+        LeaseId? lease,
+        KeyValue? old
+    )
+    {
+        SeenShape? seen = map.Shape.SeenIn(reader.Store);
+        try
+        {
+            if (seen is not null)
+            {
+                return map.WriteOf(id, next, lease, old, seen.Unknown);
+            }
+        }
+        catch (LoomException outdated) when (outdated.Code == LoomErrorCode.OutdatedMap)
+        {
+            // The old record may have a member that is newer than the shape that was seen, and only the shape has its default.
+        }
+
+        seen = await map.Shape.LookAsync(reader.Store, seen?.Key ?? default).ConfigureAwait(false);
+        return map.WriteOf(id, next, lease, old, seen.Unknown);
+    }
 }

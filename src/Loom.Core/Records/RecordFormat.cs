@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Shapes;
 using Loom.Core.Values;
 
 namespace Loom.Core.Records;
@@ -32,27 +33,26 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
     }
 
     /// <summary>
-    /// Returns the bytes to store for a record. An update keeps unknown members only if the version stays the same,
+    /// Returns the bytes to store for a record. A write keeps unknown members only if the version stays the same,
     /// because in another version they mean something else.
     /// </summary>
-    public byte[] Write(string key, NewRecord next, KeyValue? old)
+    public byte[] Write(string key, NewRecord next, KeyValue? old, UnknownMembers unknown)
     {
         (int version, ReadOnlyMemory<byte> stored) = old is null ? default : RecordVersion.Split(old.Value);
-        bool isUpdate = Updates.Continues(next.Basis, old);
 
         // A record never goes back to an older version, because it may hold data for which that version has no place.
         if (Older is not { } older || version > older.Version)
         {
             return RecordVersion.Add(
                 Version,
-                isUpdate && version == Version ? Serializer.Keep(key, stored, next.Bytes) : next.Bytes
+                Serializer.Keep(key, version == Version ? stored : default, next.Bytes, unknown)
             );
         }
 
         byte[] bytes = Downgraded(key, next.Bytes, older);
         return RecordVersion.Add(
             older.Version,
-            isUpdate && version == older.Version ? older.Keep(key, stored, bytes) : bytes
+            older.Keep(key, version == older.Version ? stored : default, bytes, unknown)
         );
     }
 
@@ -88,7 +88,7 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
     internal sealed record OlderVersion(
         int Version,
         Func<TValue, byte[]> Write,
-        Func<string, ReadOnlyMemory<byte>, byte[], byte[]> Keep,
+        Func<string, ReadOnlyMemory<byte>, byte[], UnknownMembers, byte[]> Keep,
         IHasShape? Class
     );
 }

@@ -16,8 +16,34 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
     private readonly MapShape own = classes.ToShape();
     private readonly Lock gate = new();
     private readonly RangeQuery query = StoredShape.Query(new MapKeys(map).Records);
+    private readonly byte[] versionKey = new MapKeys(map).Version;
     private volatile Result? last;
+    private volatile Tuple<SeenShape, StoreHistory>? seen;
     private Task? recording;
+
+    /// <summary>What this process has last seen of the stored shape, or null if it has not looked yet.</summary>
+    public SeenShape? Seen => seen is (var shape, { HasEnded: false }) ? shape : null;
+
+    /// <summary>Reads the stored shape again, to learn which members a write must keep. On a replica it never waits.</summary>
+    /// <param name="store">The store.</param>
+    /// <param name="key">A value that the map's version key has had before this call. An old one is safe, and only costs a retry.</param>
+    /// <param name="ct">Stops the waiting.</param>
+    public async ValueTask<SeenShape> LookAsync(ILoomStore store, VersionKey key, CancellationToken ct)
+    {
+        StoreHistory history = store.History;
+        TransactionReads.Enter(null);
+        try
+        {
+            RangeResult read = store is ILoomLocalStore local
+                ? local.Range(query)
+                : await store.RangeAsync(query, ReadConsistency.Local, ct).ConfigureAwait(false);
+            return See(key, own.UnknownIn(Parse(read)), history);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
+        {
+            return See(key, UnknownMembers.NotListed, history);
+        }
+    }
 
     /// <summary>Returns whether an earlier comparison still allows this use.</summary>
     public bool Allows(ShapeUse use) =>
@@ -50,12 +76,17 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
             for (int races = 0; races < MaxRaces; races++)
             {
                 RangeResult read = await store.RangeAsync(query, consistency, ct).ConfigureAwait(false);
-                if (Decide(read, use, history) is not { } change)
+                if (Decide(read, use, history) is { } change)
+                {
+                    await store.TransactAsync(change, null, ct).ConfigureAwait(false);
+                }
+                else if (
+                    use != ShapeUse.Write
+                    || await TryAnnounceAsync(store, Parse(read)!, history, ct).ConfigureAwait(false)
+                )
                 {
                     return;
                 }
-
-                await store.TransactAsync(change, null, ct).ConfigureAwait(false);
             }
 
             throw TypedErrors.Conflict(map, MaxRaces);
@@ -101,6 +132,68 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         }
     }
 
+    private static ReadOnlyMemory<byte> BytesOf(RangeResult read) =>
+        read.KeyValues is [var only] ? only.Value : default;
+
+    /// <summary>
+    /// Makes the version key repeat the stamp of a shape that includes the classes, and then allows writes. From then on, the blind
+    /// puts of all processes that have seen an older shape fail. It returns false if the shape or the key has changed meanwhile.
+    /// </summary>
+    private async Task<bool> TryAnnounceAsync(
+        ILoomStore store,
+        MapShape stored,
+        StoreHistory history,
+        CancellationToken ct
+    )
+    {
+        VersionKey key = default;
+        if (stored.Stamp is { } stamp)
+        {
+            // The shape is read again behind the key, so that a slow process never brings an older stamp back.
+            key = VersionKey.Of(
+                await store.GetAsync(versionKey, ReadConsistency.Linearizable, ct).ConfigureAwait(false)
+            );
+            if (
+                Parse(await store.RangeAsync(query, ReadConsistency.Linearizable, ct).ConfigureAwait(false))?.Stamp
+                != stamp
+            )
+            {
+                return false;
+            }
+
+            if (!key.RequiresRead && key.Text != stamp)
+            {
+                Transaction put = new(
+                    [key.IsUnchanged(versionKey)],
+                    [new PutOperation(versionKey, KeyText.Bytes(stamp))],
+                    []
+                );
+                if (!(await store.TransactAsync(put, null, ct).ConfigureAwait(false)).Succeeded)
+                {
+                    return false;
+                }
+
+                key = new(stamp);
+            }
+        }
+
+        See(key, own.UnknownIn(stored), history);
+        last = new(ShapeUse.Write, history, Until: null);
+        return true;
+    }
+
+    private SeenShape See(VersionKey key, UnknownMembers unknown, StoreHistory history)
+    {
+        SeenShape shape = new(key, unknown);
+        seen = new(shape, history);
+        return shape;
+    }
+
+    private MapShape? Parse(RangeResult read) =>
+        BytesOf(read) is { IsEmpty: false } bytes
+            ? MapShape.Read(bytes.Span) ?? throw ShapeErrors.Unreadable(map)
+            : null;
+
     /// <summary>Applies the rules to a stored shape. Returns the change of it that must come before a write, or else null.</summary>
     private Transaction? Decide(RangeResult read, ShapeUse use, StoreHistory history)
     {
@@ -110,17 +203,19 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
             last = null;
         }
 
-        ReadOnlyMemory<byte> bytes = read.KeyValues is [var only] ? only.Value : default;
-        MapShape? stored = bytes.IsEmpty ? null : MapShape.Read(bytes.Span) ?? throw ShapeErrors.Unreadable(map);
+        MapShape? stored = Parse(read);
         if (stored is not null)
         {
-            classes.RequireCurrent(stored, map);
-            classes.RequireUpgrades(stored, map);
+            ShapeErrors.ThrowIfAny(classes.RefusalsBy(stored, map, writes: use == ShapeUse.Write));
         }
 
-        if (own.MergeInto(stored, map, writes: use == ShapeUse.Write) is not { } union)
+        if (own.MergeInto(stored) is not { } union)
         {
-            last = new(use == ShapeUse.Write ? use : ShapeUse.ReadRecord, history, Until: null);
+            if (!Allows(ShapeUse.Write))
+            {
+                last = new(ShapeUse.ReadRecord, history, Until: null);
+            }
+
             return null;
         }
 
@@ -128,7 +223,7 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         {
             byte[] next = union.Write();
             return next.Length <= StoredShape.MaxBytes
-                ? StoredShape.Replace(new(map), bytes, next)
+                ? StoredShape.Replace(new(map), BytesOf(read), next)
                 : throw ShapeErrors.TooLarge();
         }
 

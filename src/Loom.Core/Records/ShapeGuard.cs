@@ -23,9 +23,14 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     private static readonly PerUser<ConcurrentDictionary<(string, MapClasses), ShapeCheck>> Checks = new(() => []);
 
     private volatile Tuple<ILoomStore, ShapeCheck>? last;
+    private volatile SeenShape seenWithoutCheck = new(default, UnknownMembers.NotListed);
 
     /// <summary>Returns the shape of the map object's own classes.</summary>
     public MapShape Describe() => describe().ToShape();
+
+    /// <inheritdoc cref="MapClasses.RefusalsBy"/>
+    public IEnumerable<LoomException> RefusalsBy(MapShape stored, bool writes) =>
+        isEnabled ? describe().RefusalsBy(stored, map, writes) : [];
 
     /// <inheritdoc cref="MapClasses.MembersOfUpgrades"/>
     public IEnumerable<string> MembersOfUpgrades() => describe().MembersOfUpgrades();
@@ -37,6 +42,22 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     public void Reset() => last = null;
 
     public bool Allows(ILoomStore store, ShapeUse use) => !isEnabled || CheckOf(store).Allows(use);
+
+    /// <inheritdoc cref="ShapeCheck.Seen"/>
+    public SeenShape? SeenIn(ILoomStore store) => isEnabled ? CheckOf(store).Seen : seenWithoutCheck;
+
+    /// <inheritdoc cref="ShapeCheck.LookAsync"/>
+    public ValueTask<SeenShape> LookAsync(ILoomStore store, VersionKey key, CancellationToken ct = default)
+    {
+        if (isEnabled)
+        {
+            return CheckOf(store).LookAsync(store, key, ct);
+        }
+
+        SeenShape seen = new(key, UnknownMembers.NotListed);
+        seenWithoutCheck = seen;
+        return new(seen);
+    }
 
     /// <inheritdoc cref="CheckReadAsync"/>
     public void CheckRead(ILoomStore store, bool hasRecord)

@@ -32,6 +32,18 @@ internal static class TypedErrors
             $"The record {KeyText.Show(key)} has the member '{member}', which {type.Name} of this process lacks. This write moves or replaces that object, or changes it in a list, so the member's place is not certain. Nothing was applied. Make this change in a process that knows the member. If you have removed it for good, put [LoomRemoved(\"{member}\")] on {type.Name} (docs/embed/changing-types.md)."
         );
 
+    public static LoomException LacksRequired(string key, string member, Type type) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            $"The record {KeyText.Show(key)} would get a new {type.Name} without the member '{member}', which this process lacks. Another class has no default for it, and could not read that record. Nothing was applied. Add the member to {type.Name}. Only if you have removed it for good, put [LoomRemoved(\"{member}\")] on {type.Name}. Before that, deploy a release that gives the member a default, or old servers and a rollback cannot read new records (docs/embed/changing-types.md)."
+        );
+
+    public static LoomException NewerType(string key, string derived, Type type) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            $"The record {KeyText.Show(key)} has the derived type {KeyText.Show(derived)}, which {type.Name} of this process lacks, so this write would drop it. Nothing was applied. Make this change in a process that knows that type, or delete the record first (docs/embed/changing-types.md)."
+        );
+
     public static LoomException CannotKeep(string key, string member, string format) =>
         new(
             LoomErrorCode.OutdatedMap,

@@ -5,7 +5,7 @@ namespace Loom.Core.Records;
 
 /// <summary>
 /// Builds updates. An update reads a value in a transaction, and replaces it with the result of a function. Unlike a
-/// blind put, it keeps the key's lease and the members that its type does not know.
+/// put, it keeps the key's lease.
 /// </summary>
 /// <remarks>
 /// The <em>basis</em> of a write is the revision of the stored value from which the caller has derived the new one. A
@@ -21,7 +21,7 @@ internal static class Updates
 
     /// <summary>
     /// Returns whether a write that has read the revision <paramref name="basis"/> is an update of
-    /// <paramref name="old"/>, and so keeps the stored members that its type does not know. A blind put, whose basis is
+    /// <paramref name="old"/>. A put without a read, whose basis is
     /// 0, is not. Nor is a write that is based on another revision, whose own condition will fail.
     /// </summary>
     public static bool Continues(long basis, [NotNullWhen(true)] KeyValue? old) =>

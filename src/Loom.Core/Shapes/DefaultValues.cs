@@ -1,4 +1,6 @@
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Core.Values;
 
 namespace Loom.Core.Shapes;
 
@@ -8,29 +10,51 @@ internal static class DefaultValues
     /// <summary>A longer default is not kept, and so not compared.</summary>
     public const int MaxChars = 1000;
 
-    /// <summary>Once a member has had this many defaults, as with the name of each machine, any is accepted.</summary>
-    private const int MaxDefaults = 8;
+    /// <summary>Returns whether a class gives a member another default than the stored shape has.</summary>
+    public static bool Differ(MemberShape? stored, MemberShape? own) =>
+        stored?.Default is { } before
+        && own?.Default is { } now
+        && before != now
+        && !(Parse(before) is { } old && Agree(AsNewType(old, own), JsonElement.Parse(now)));
 
-    /// <summary>Returns whether a class brings a default that differs from all stored ones.</summary>
-    public static bool IsNew(string[]? stored, string[]? own) =>
-        stored is { Length: > 0 and < MaxDefaults }
-        && own is [var value, ..]
-        && !Array.Exists(stored, one => Agree(one, value));
+    /// <summary>Returns whether a value is exactly a stored default.</summary>
+    public static bool IsSame(string? stored, JsonElement value) =>
+        Parse(stored) is { } known && JsonElement.DeepEquals(known, value);
 
-    /// <summary>Returns all defaults. That is <paramref name="stored"/> itself if the class brings no other.</summary>
-    public static string[]? Unite(string[]? stored, string[]? own) =>
-        IsNew(stored, own) ? [.. stored!, own![0]] : stored ?? own;
-
-    private static bool Agree(string? stored, string own)
+    /// <summary>Parses a stored default. It returns null if there is none, or if no class can have stored this text.</summary>
+    public static JsonElement? Parse(string? stored)
     {
         try
         {
-            return stored == own || Agree(JsonElement.Parse(stored ?? ""), JsonElement.Parse(own));
+            return stored is null ? null : JsonElement.Parse(stored);
         }
         catch (JsonException)
         {
-            // No class has stored this.
-            return false;
+            return null;
+        }
+    }
+
+    /// <summary>Returns a stored default as a member with a new type writes it, such as the name of an enum's 0.</summary>
+    private static JsonElement AsNewType(JsonElement stored, MemberShape own)
+    {
+        if (own.Property is not { } property || FormerTypes.Of(property) is null)
+        {
+            return stored;
+        }
+
+        try
+        {
+            JsonTypeInfo held = StateMembers.ContractOf(property);
+            object? value =
+                stored.ValueKind == JsonValueKind.String && held.Type == typeof(DateTimeOffset)
+                    ? new DateTimeOffset(stored.GetDateTime().Ticks, TimeSpan.Zero)
+                    : stored.Deserialize(held);
+            return JsonSerializer.SerializeToElement(value, held);
+        }
+        catch (Exception misfit) when (misfit is not OutOfMemoryException)
+        {
+            // The new type cannot read the old default, so the two differ.
+            return stored;
         }
     }
 

@@ -20,7 +20,7 @@ internal static class EnumShapes
             from one in CasesOf(same.Key.Text, same.Key.IsNumber, [.. same])
             select one with
             {
-                Defaults = same.Key.IsNumber ? null : FlagsOf((Enum)Enum.Parse(type, same.First()), store),
+                Default = same.Key.IsNumber ? null : FlagsOf((Enum)Enum.Parse(type, same.First()), store),
             },
         ];
         string form = Array.Exists(cases, one => one.Meanings is not null)
@@ -36,7 +36,7 @@ internal static class EnumShapes
             : (names.Contains(stored) ? names : [stored]).Select(name => new MemberShape(name));
 
     /// <summary>Returns the stored names of the single flags in a value as a JSON text, or null if the enum has no flags.</summary>
-    private static string[]? FlagsOf(Enum value, Func<Enum, (string Text, bool IsNumber)> store)
+    private static string? FlagsOf(Enum value, Func<Enum, (string Text, bool IsNumber)> store)
     {
         Type type = value.GetType();
         IEnumerable<string> flags =
@@ -47,7 +47,7 @@ internal static class EnumShapes
                 && value.HasFlag(flag)
             select store(flag).Text;
         return type.IsDefined(typeof(FlagsAttribute), inherit: false)
-            ? [$"\"{JsonEncodedText.Encode(string.Join(" | ", flags.Distinct().Order(StringComparer.Ordinal)))}\""]
+            ? $"\"{JsonEncodedText.Encode(string.Join(" | ", flags.Distinct().Order(StringComparer.Ordinal)))}\""
             : null;
     }
 }

@@ -10,7 +10,8 @@ namespace Loom.Core.Shapes;
 /// <summary>A place in a JSON record, as far as it decides what is stored there.</summary>
 /// <param name="Contract">How the serializer writes it.</param>
 /// <param name="IsQuoted">Whether it is written as text although it is a number, as the key of a dictionary is.</param>
-internal readonly record struct JsonPlace(JsonTypeInfo Contract, bool IsQuoted = false);
+/// <param name="Former">The type that a <see cref="LoomFormerTypeAttribute"/> declares for it, or null.</param>
+internal readonly record struct JsonPlace(JsonTypeInfo Contract, bool IsQuoted = false, Type? Former = null);
 
 /// <summary>Derives the shape of a class from the metadata with which System.Text.Json writes it. That works in a native program too.</summary>
 internal sealed class JsonShapes : TypeTable<JsonPlace>
@@ -34,7 +35,7 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
             TypeFacts.OptionalOf(declared) is { } inner && !HasOwnConverter(type.Contract)
                 ? type.Contract.Options.GetTypeInfo(inner)
                 : type.Contract;
-        return contract.Kind switch
+        TypeShape shape = contract.Kind switch
         {
             JsonTypeInfoKind.Object => DescribeObject(contract),
             JsonTypeInfoKind.None => DescribeValue(
@@ -44,8 +45,46 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
                     Contract = contract,
                 }
             ),
-            _ => DescribeCollection(contract),
+            _ => DescribeCollection(contract, type.Former),
         };
+        return type.Former is null ? shape : shape with { FormerForm = FormerFormOf(type) };
+    }
+
+    /// <summary>Returns the form of a place's former type, or null if its present type cannot read what that has written.</summary>
+    private static string? FormerFormOf(JsonPlace place)
+    {
+        Type former = place.Former!;
+        if (FormerTypes.ElementOf(former) is not null)
+        {
+            return FormerTypes.FormOfCollection(former);
+        }
+
+        JsonTypeInfo contract = FormerTypes.ContractOf(former, place.Contract.Options);
+        return
+            contract.Kind == JsonTypeInfoKind.None
+            && contract.Type != place.Contract.Type
+            && KeepsSample(contract, place.Contract)
+            ? DescribeValue(former, new(contract, place.IsQuoted)).Forms[0]
+            : null;
+    }
+
+    /// <summary>Tries a converter on a number or a GUID of the former type. Of a text, Loom cannot know which would be valid.</summary>
+    private static bool KeepsSample(JsonTypeInfo former, JsonTypeInfo next)
+    {
+        if (!HasOwnConverter(next) || !(TypeFacts.IsNumber(former.Type) || former.Type == typeof(Guid)))
+        {
+            return true;
+        }
+
+        try
+        {
+            JsonElement sample = JsonElement.Parse(former.Type == typeof(Guid) ? $"\"{Guid.AllBitsSet}\"" : "1");
+            return JsonElement.DeepEquals(sample, JsonSerializer.SerializeToElement(sample.Deserialize(next), next));
+        }
+        catch (Exception refusal) when (refusal is not OutOfMemoryException)
+        {
+            return false;
+        }
     }
 
     private static bool HasOwnConverter(JsonTypeInfo contract) =>
@@ -66,9 +105,9 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
 
         bool takesAll = type == typeof(object) || type.Assembly == typeof(JsonElement).Assembly;
         bool isQuotedNumber = place.IsQuoted && Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.Decimal;
-        return new([
-            takesAll ? ShapeForms.Any : ShapeForms.OfValue(declared, isQuotedNumber ? $"{type.Name} as text" : null),
-        ]);
+        return takesAll
+            ? new([ShapeForms.Any]) { IsOpen = true }
+            : new([ShapeForms.OfValue(declared, isQuotedNumber ? $"{type.Name} as text" : null)]);
     }
 
     private static (string Text, bool IsNumber) Store(Enum value, JsonPlace place)
@@ -88,20 +127,21 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
         }
     }
 
-    private TypeShape DescribeCollection(JsonTypeInfo contract)
+    private TypeShape DescribeCollection(JsonTypeInfo contract, Type? former)
     {
-        string form =
-            contract.KeyType is not null ? ShapeForms.Dictionary
-            : Collections.IsUnorderedType(contract.Type) ? ShapeForms.Set
-            : TypeFacts.IsOfRuntime(contract.Type) && !contract.Type.IsArray && Collections.IsStack(contract.Type)
-                ? ShapeForms.Stack
-            : ShapeForms.List;
+        string form = contract.KeyType is not null ? ShapeForms.Dictionary : FormerTypes.FormOfList(contract.Type);
+        Type? formerElement = former is null ? null : FormerTypes.ElementOf(former);
         return new([form])
         {
             Key = contract.KeyType is { } key
                 ? PositionOf(new(contract.Options.GetTypeInfo(key), IsQuoted: key.IsEnum))
                 : null,
-            Element = PositionOf(new(contract.Options.GetTypeInfo(contract.ElementType!))),
+            Element = PositionOf(
+                new(
+                    contract.Options.GetTypeInfo(contract.ElementType!),
+                    Former: formerElement == contract.ElementType ? null : formerElement
+                )
+            ),
         };
     }
 
@@ -111,6 +151,7 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
         return new([isAbstract ? ShapeForms.AbstractObject : ShapeForms.Object])
         {
             Source = contract.Type,
+            IsOpen = contract.Properties.Any(member => member.IsExtensionData),
             Members = isAbstract ? null : DescribeMembers(contract),
             Discriminator = contract.PolymorphismOptions?.TypeDiscriminatorPropertyName,
             Cases = contract
@@ -127,23 +168,25 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
     private MemberShape[] DescribeMembers(JsonTypeInfo owner)
     {
         JsonPropertyInfo[] state = [.. owner.Properties.Where(member => StateMembers.Has(member, owner))];
-        SampleObjects samples = new(owner, state);
-        samples.RefuseCaches();
+        PrivateCaches.Refuse(owner);
         return Array.ConvertAll(state, member =>
         {
             JsonNumberHandling numbers = member.NumberHandling ?? owner.NumberHandling ?? owner.Options.NumberHandling;
             bool isEnum = (Nullable.GetUnderlyingType(member.PropertyType) ?? member.PropertyType).IsEnum;
             JsonPlace held = new(
                 StateMembers.ContractOf(member),
-                !isEnum && numbers.HasFlag(JsonNumberHandling.WriteAsString)
+                !isEnum && numbers.HasFlag(JsonNumberHandling.WriteAsString),
+                FormerTypes.Of(member)
             );
-            bool hasDefault = samples.TryMeasureDefault(member, held.Contract, out string? value);
+            PropertyDefault found = PropertyDefault.Of(member, owner);
+            string? value = found.Json?.GetRawText() is { Length: <= DefaultValues.MaxChars } text ? text : null;
             return new MemberShape(member.Name)
             {
                 Type = PositionOf(held),
                 Source = member.AttributeProvider as MemberInfo,
-                IsRequired = !hasDefault,
-                Defaults = value is null ? null : [value],
+                Property = member,
+                IsRequired = found.IsRequired,
+                Default = found.IsRequired ? null : value,
                 MayBeMissing = IsLeftOut(member, value),
             };
         });

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -13,6 +14,12 @@ internal sealed record MapShape(ValueShape Key, SortedDictionary<int, ValueShape
 {
     /// <summary>The highest version that new records get. With <c>KeepWritingVersion</c> that is not yet the newest.</summary>
     public int WrittenVersion { get; init; }
+
+    /// <summary>
+    /// A random text that each change of the stored shape draws anew. It is null while only one class has written the map. The map's
+    /// version key repeats it, so that a write can have the condition that its writer has seen this shape.
+    /// </summary>
+    public string? Stamp { get; init; }
 
     /// <summary>Parses a stored shape. It returns null if the bytes are none.</summary>
     public static MapShape? Read(ReadOnlySpan<byte> json)
@@ -30,37 +37,64 @@ internal sealed record MapShape(ValueShape Key, SortedDictionary<int, ValueShape
 
     public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, ShapeJson.Default.MapShape);
 
-    /// <summary>Compares this shape of a process with the stored one, and returns their union, or null if that is nothing new.</summary>
-    /// <param name="stored">The stored shape, or null if the map has none.</param>
-    /// <param name="map">The name of the map, for the error.</param>
+    /// <summary>Compares this shape of a process with the stored one, and returns each reason why its classes would change or lose data.</summary>
+    /// <param name="stored">The stored shape.</param>
+    /// <param name="map">The name of the map, for the errors.</param>
     /// <param name="writes">Whether the process wants to write. If not, it may lack members that other classes need.</param>
-    /// <exception cref="LoomException">ShapeMismatch: the classes of the process would change or lose data.</exception>
-    public MapShape? MergeInto(MapShape? stored, string map, bool writes)
+    public IEnumerable<LoomException> RefusalsBy(MapShape stored, string map, bool writes)
+    {
+        int nextVersion = stored.Versions.Keys.Concat(Versions.Keys).Append(1).Max() + 1;
+        return PairsWith(stored)
+            .SelectMany(pair =>
+                new ShapeRules(
+                    pair.Stored,
+                    pair.Own,
+                    new(map, pair.Own.Format, nextVersion),
+                    writes ? ClassUse.Write : ClassUse.Read
+                ).Refusals()
+            );
+    }
+
+    /// <summary>Returns what the stored shape has, and the classes of this process lack.</summary>
+    public UnknownMembers UnknownIn(MapShape? stored) =>
+        new(
+            stored is null
+                ? []
+                : [.. PairsWith(stored).SelectMany(pair => new ShapeUnion(pair.Stored, pair.Own).Shared)]
+        );
+
+    /// <summary>Returns the shape that the map has once this process has written too, or null if that is the stored one.</summary>
+    /// <param name="stored">The stored shape, or null if the map has none. It must have no <see cref="RefusalsBy"/> for this one.</param>
+    public MapShape? MergeInto(MapShape? stored)
     {
         SortedDictionary<int, ValueShape> versions = new(stored?.Versions ?? []);
-        int nextVersion = versions.Keys.Concat(Versions.Keys).Append(1).Max() + 1;
         int written = Math.Max(WrittenVersion, stored?.WrittenVersion ?? 0);
-        bool hasNews = written != stored?.WrittenVersion;
+
+        // The first class that lacks a member is news too. It may have prepared a put while the map had no shape yet.
+        bool hasNews = written != stored?.WrittenVersion || (stored.Stamp is null && !UnknownIn(stored).IsEmpty);
         ValueShape key = Merge(stored?.Key, Key);
         foreach ((int version, ValueShape own) in Versions)
         {
             versions[version] = Merge(versions.GetValueOrDefault(version), own);
         }
 
-        return hasNews ? new(key, versions) { WrittenVersion = written } : null;
+        string? stamp = stored is null ? null : RandomNumberGenerator.GetHexString(16, lowercase: true);
+        return hasNews ? new(key, versions) { WrittenVersion = written, Stamp = stamp } : null;
 
         ValueShape Merge(ValueShape? old, ValueShape own)
         {
             ShapeUnion union = new(old, own);
-            if (old is not null)
-            {
-                new ShapeRules(old, own, new(map, own.Format, nextVersion), writes).Check(union.Shared);
-            }
-
             hasNews |= union.HasNews;
             return union.Result;
         }
     }
+
+    /// <summary>Returns the key and each version that both shapes have.</summary>
+    private IEnumerable<(ValueShape Stored, ValueShape Own)> PairsWith(MapShape stored) =>
+        Versions
+            .Where(one => stored.Versions.ContainsKey(one.Key))
+            .Select(one => (stored.Versions[one.Key], one.Value))
+            .Prepend((stored.Key, Key));
 }
 
 [JsonSourceGenerationOptions(

@@ -1,4 +1,6 @@
 using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Loom.Core.Values;
 
 namespace Loom.Core.Shapes;
@@ -9,10 +11,32 @@ namespace Loom.Core.Shapes;
 /// <param name="nextVersion">The first version that the map has not used, or null if the class only reads an older one.</param>
 internal sealed class ShapeErrors(string map, string format, int? nextVersion)
 {
+    /// <summary>The max number of refusals in one message.</summary>
+    private const int MaxListed = 20;
+
+    private const string FillOlderRecords =
+        "To give those records real values, then call `await map.All().UpdateInStepsAsync(record => ..., name: \"fill\")`";
+
     private string Convert =>
         format == ValueShape.KeyText ? "give the map another name, and copy the records into it"
         : nextVersion is null ? "give ReadVersion a copy of the class as it was, with copies of the classes in it"
         : $"keep the old class, and convert its records with SetVersion({nextVersion}), ReadVersion and KeepWritingVersion, which take LoomSerializer.Json<OldClass>(). An index on a member that this changes cannot be used until all records are rewritten";
+
+    /// <summary>Throws one error with all refusals of a class, so that one more deployment can mend them all.</summary>
+    public static void ThrowIfAny(IEnumerable<LoomException> refusals)
+    {
+        string[] all = [.. refusals.Select(one => one.Text).Distinct()];
+        if (all.Length == 0)
+        {
+            return;
+        }
+
+        string more = all.Length > MaxListed ? $" There are {all.Length - MaxListed} more." : "";
+        throw new LoomException(
+            LoomErrorCode.ShapeMismatch,
+            $"{string.Join('\n', all.Take(MaxListed))}{more} A test with CheckShapesAsync finds this before you deploy (docs/embed/testing.md)."
+        );
+    }
 
     public static LoomException Unreadable(string map) =>
         new(
@@ -47,6 +71,34 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
         Refuse(
             $"stores {(format == ValueShape.KeyText ? "its keys" : ShapePath.Show(path))} as {stored}, and this process would use {own}",
             $"Undo that change of the type, the converter or the JSON options. Or {Convert}"
+        );
+
+    /// <summary>Creates the error for a place whose type has changed. It shows the attribute that allows the change, if one can.</summary>
+    public LoomException OtherForm(SharedPlace place, string stored)
+    {
+        string form = place.Own.Forms[0];
+        if (
+            place.Holder is not { Property: { } property } member
+            || place.Own.FormerForm == stored
+            || !ShapeForms.MayBecome(stored, form)
+            || FormerTypeOf(property.PropertyType, place.Path, stored) is not { } former
+            || (form == ShapeForms.Converted && FormerTypes.Of(property) is not null)
+        )
+        {
+            return OtherForm(place.Path, stored, form);
+        }
+
+        string name = $"{TypeFacts.NameOf(property.DeclaringType)}.{JsonFaults.NameOf(property)}";
+        return Refuse(
+            $"stores {place.Path} as {stored}, and this process would use {form}",
+            $"If the new type reads each stored value and means the same by it, put {SourceLines.Attribute(member, $"LoomFormerType(typeof({former}))")} on {name}. Otherwise {Convert}"
+        );
+    }
+
+    public LoomException OtherDiscriminator(SharedPlace place) =>
+        Refuse(
+            $"has records of a class without derived types, which would not notice the name {place.Own.Discriminator}, and would read each derived type of {NameOf(place)} as the base type",
+            $"Remove the TypeDiscriminatorPropertyName, so that old servers get an error for such a record. Or {Convert}"
         );
 
     /// <param name="place">The object that has lost a member.</param>
@@ -110,29 +162,74 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
             : lost.Type is null
                 ? $"If you have renamed it, put [JsonStringEnumMemberName(\"{lost.Name}\")] on the new name."
             : $"If you have renamed its class, keep \"{lost.Name}\" in its [JsonDerivedType].";
+        if (place.Own is { Cases: null, Members: not null })
+        {
+            keep =
+                $"Add its [JsonDerivedType] again. A class that only reads may instead have a string property with [JsonPropertyName(\"{place.Stored.Discriminator}\")], to tell the types apart by itself.";
+        }
+
         return Refuse(
             $"may store the {(lost.Type is null ? "value" : "derived type")} {lost.Name}, which {NameOf(place)} lacks",
             $"{keep} Only if no record has it any more, {Removal(place, lost)}"
         );
     }
 
-    public LoomException NoDefault(SharedPlace place, MemberShape member) =>
-        Refuse(
+    /// <param name="place">The object.</param>
+    /// <param name="member">Its member without a default.</param>
+    /// <param name="stored">The default that earlier classes have given it, or null if it is new.</param>
+    public LoomException NoDefault(SharedPlace place, MemberShape member, string? stored)
+    {
+        bool isExplicit = member.Source?.IsDefined(typeof(JsonRequiredAttribute)) == true;
+        string fix = isExplicit
+            ? "Remove its [JsonRequired]"
+            : SourceLines.GiveDefault(member, NameOf(place, member), DefaultValues.Parse(stored));
+        return Refuse(
             $"may have records without {NameOf(place, member)}, and that member has no constant default. They would fail, or get another value at each read",
-            $"Give it one, such as `= default`, in its declaration and without `required`. If the constructor sets it, declare the same value. Set a new id or the time where you create the object. A fixed date, or a number that looks like a Unix time, also needs [DefaultValue]. Or {Convert}"
+            $"{fix}. {FillOlderRecords}"
+        );
+    }
+
+    public LoomException UnseenInitializer(SharedPlace place, MemberShape member, JsonElement value) =>
+        Refuse(
+            $"may have records without {NameOf(place, member)}. They would be read as {member.Default}, and not as {value.GetRawText()}, because a read runs no constructor that has parameters",
+            $"Say which value they have. For {value.GetRawText()}: {SourceLines.GiveDefault(member, NameOf(place, member), value)}"
         );
 
     public LoomException OtherDefault(SharedPlace place, MemberShape member, string stored) =>
         Refuse(
-            $"may have records without {NameOf(place, member)}. They are read as {stored}, and this process would read {member.Defaults![0]}",
-            $"Keep the default {stored}, and set the new value where you create the object. Or {Convert}"
+            $"may have records without {NameOf(place, member)}. They are read as {stored}, and this process would read {member.Default}",
+            $"Keep the default {stored} for them: {SourceLines.GiveDefault(member, NameOf(place, member), DefaultValues.Parse(stored))}. {FillOlderRecords}"
         );
 
-    public LoomException LacksRequired(SharedPlace place, MemberShape lost) =>
-        Refuse(
-            $"stores {ShapePath.Member(place.Path, lost.Name)}, which {NameOf(place)} lacks. An earlier class has no default for it, and could not read the records of this one",
-            $"If you have removed it, {Removal(place, lost)}"
-        );
+    /// <summary>Returns the type that a property had, in C#, or null if it has only got a converter.</summary>
+    /// <param name="type">Its present type.</param>
+    /// <param name="path">The changed place: the property, or the elements in it.</param>
+    /// <param name="stored">The former form of that place.</param>
+    private static string? FormerTypeOf(Type type, string path, string stored)
+    {
+        if (path.EndsWith("[]", StringComparison.Ordinal) && FormerTypes.ElementOf(type) is { } element)
+        {
+            string? inner = FormerTypeOf(element, path[..^2], stored);
+            return inner is null
+                ? null
+                : FormerTypes.FormOfCollection(type) switch
+                {
+                    ShapeForms.Set => $"HashSet<{inner}>",
+                    ShapeForms.Dictionary =>
+                        $"Dictionary<{SourceLines.TypeOf(Collections.TypesOf(type, isDictionary: true).Key)}, {inner}>",
+                    _ => $"List<{inner}>",
+                };
+        }
+
+        return stored.TrimEnd('?') switch
+        {
+            ShapeForms.List => $"List<{SourceLines.TypeOf(FormerTypes.ElementOf(type)!)}>",
+            ShapeForms.Set => $"HashSet<{SourceLines.TypeOf(FormerTypes.ElementOf(type)!)}>",
+            ShapeForms.Converted or ShapeForms.EnumByName or ShapeForms.EnumByNumber => "TheOldType",
+            var name when name == TypeFacts.NameOf(type) => null,
+            _ => SourceLines.TypeOf(stored),
+        };
+    }
 
     private static string NameOf(SharedPlace place) =>
         place.Own.Source is { } type ? TypeFacts.NameOf(type) : "the key";

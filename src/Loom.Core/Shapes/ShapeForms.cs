@@ -28,6 +28,58 @@ internal static class ShapeForms
         [AbstractObject, Object],
     ];
 
+    /// <summary>The name of the member that tells derived types apart, unless a class chooses another.</summary>
+    public const string UsualDiscriminator = "$type";
+
+    private static readonly string[] Fractions = [nameof(Single), nameof(Double), nameof(Decimal)];
+    private static readonly string[] Times = [nameof(DateTime), nameof(DateTimeOffset)];
+
+    // The forms that JSON stores as a text.
+    private static readonly string[] Texts =
+    [
+        .. Times,
+        nameof(String),
+        nameof(Char),
+        nameof(Guid),
+        nameof(DateOnly),
+        nameof(TimeOnly),
+        nameof(TimeSpan),
+        nameof(Uri),
+        EnumByName,
+    ];
+
+    /// <summary>
+    /// Returns whether the JSON of one form can be read as another, so that a <see cref="LoomFormerTypeAttribute"/> is enough to
+    /// change it. That is not so where ordinary values would fail, as a 2.5 does as an integer.
+    /// </summary>
+    public static bool MayBecome(string former, string next)
+    {
+        if (former.EndsWith('?') && !next.EndsWith('?') && next is not (nameof(String) or Converted))
+        {
+            return false;
+        }
+
+        former = former.TrimEnd('?');
+        next = next.TrimEnd('?');
+        return (former, next) switch
+        {
+            (List, Set) or (Set, List) => true,
+            (Converted, _) => IsSingleValue(next),
+            (_, Converted) => IsSingleValue(former),
+            (nameof(String), _) => Texts.Contains(next) && next != nameof(Char),
+            (_, nameof(String)) => Texts.Contains(former),
+            (EnumByNumber, _) => IsInteger(next) || next == EnumByName,
+            (_, EnumByNumber or EnumByName) => IsInteger(former),
+            _ when Times.Contains(next) => Times.Contains(former) || former == nameof(DateOnly),
+            _ => Fractions.Contains(next) && (Fractions.Contains(former) || IsInteger(former)),
+        };
+    }
+
+    public static bool IsInteger(string form) => Holds(nameof(Int64), form) || Holds(nameof(UInt64), form);
+
+    private static bool IsSingleValue(string form) =>
+        IsInteger(form) || Fractions.Contains(form) || Texts.Contains(form) || form is nameof(Boolean) or EnumByNumber;
+
     /// <summary>Returns the form of a single value. It ends with a question mark if the type is a nullable struct.</summary>
     public static string OfValue(Type type, string? name = null)
     {

@@ -11,39 +11,35 @@ namespace Loom.Core.Shapes;
 /// <param name="stored">The stored shape.</param>
 /// <param name="own">The shape of the class.</param>
 /// <param name="errors">Words the refusals.</param>
-/// <param name="writes">Whether the class is about to write.</param>
-internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors errors, bool writes)
+/// <param name="use">What the class does with the records.</param>
+internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors errors, ClassUse use)
 {
-    /// <exception cref="LoomException">ShapeMismatch, for the first rule that the class breaks.</exception>
-    public void Check(List<SharedPlace> places)
+    /// <summary>Returns a ShapeMismatch for each thing that the class must change. There are none if it may use the records.</summary>
+    public IEnumerable<LoomException> Refusals()
     {
         if (stored.Format != own.Format)
         {
-            throw errors.OtherForm("", stored.Format, own.Format);
+            return [errors.OtherForm("", stored.Format, own.Format)];
         }
 
-        places.ForEach(RequireSameForm);
-        RequireNoRename(places);
-        RequireNoRemoval(places);
-        foreach (SharedPlace place in places)
-        {
-            RequireSameMeanings(place, place.Stored.Members, place.Own.Members);
-            RequireSameMeanings(place, place.Stored.Cases, place.Own.Cases);
-            RequireCases(place);
-            RequireSameFlags(place);
-            RequireDefaults(place);
-        }
-    }
-
-    /// <summary>Checks the class of an upgrade function. A member that it skips is gone with the record's next write.</summary>
-    public void CheckWhole()
-    {
-        List<SharedPlace> places = new ShapeUnion(stored, own).Shared;
-        Check(places);
-        if (places.Find(one => one.LostMembers.Any()) is { } place)
-        {
-            throw errors.Removed(place, place.LostMembers.First());
-        }
+        // What is inside a place of another form says nothing more.
+        List<SharedPlace> all = new ShapeUnion(stored, own).Shared;
+        List<SharedPlace> places = all.FindAll(place => CheckForm(place) is null);
+        return
+        [
+            .. all.Select(CheckForm).OfType<LoomException>(),
+            .. CheckLostMembers(places),
+            .. places.SelectMany(place =>
+                (IEnumerable<LoomException>)
+                    [
+                        .. CheckMeanings(place, place.Stored.Members, place.Own.Members),
+                        .. CheckMeanings(place, place.Stored.Cases, place.Own.Cases),
+                        .. CheckCases(place),
+                        .. CheckFlags(place),
+                        .. CheckDefaults(place),
+                    ]
+            ),
+        ];
     }
 
     /// <summary>Returns the new members and derived types, to which a stored member may have moved.</summary>
@@ -61,74 +57,42 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
             .Contains(name, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
-    /// An older version lacks only members that are younger than all of its own. Any other gap is a removal, or the second half of
-    /// a rename in two releases. Only a partial reader needs no declaration for it.
-    /// </summary>
-    private void RequireNoRemoval(List<SharedPlace> places)
-    {
-        int youngest = places.SelectMany(one => one.KeptMembers).Max(one => (int?)one.Generation) ?? 0;
-        foreach (SharedPlace place in places.Where(one => one.Own.Source is not null))
-        {
-            foreach (MemberShape lost in place.LostMembers)
-            {
-                if (lost.Generation <= youngest && StillHas(place.Own.Source, lost.Name))
-                {
-                    throw errors.NoLongerRead(place, lost);
-                }
-
-                if (lost.Generation < youngest && writes)
-                {
-                    throw errors.Removed(place, lost);
-                }
-            }
-        }
-    }
-
-    /// <summary>A record stores <c>Read | Write</c> as <c>All</c> if the enum has such a name, and would gain each flag that this gains.</summary>
-    private void RequireSameFlags(SharedPlace place)
-    {
-        foreach (MemberShape value in (place.Own.Cases ?? []).Where(one => one.Defaults is not null))
-        {
-            string[]? flags = Array.Find(place.Stored.Cases ?? [], one => one.Name == value.Name)?.Defaults;
-            if (DefaultValues.IsNew(flags, value.Defaults))
-            {
-                throw errors.OtherFlags(place, value.Name, flags![0]);
-            }
-        }
-    }
-
-    private void RequireSameForm(SharedPlace place)
-    {
-        string form = place.Own.Forms[0];
-        if (
-            !place.Stored.Forms.Contains(form)
-            && Array.Find(place.Stored.Forms, one => !ShapeForms.Holds(form, one)) is { } other
-        )
-        {
-            throw errors.OtherForm(place.Path, other, form);
-        }
-
-        if (place is { Stored.Discriminator: { } before, Own.Discriminator: { } now } && before != now)
-        {
-            throw errors.OtherForm(place.Path, $"an object whose type is in {before}", $"one whose type is in {now}");
-        }
-    }
-
-    /// <summary>
     /// A class that only lacks members is an older version or a partial reader, and one that only adds some is a newer version.
     /// One that does both may have renamed or moved a member. Only its author knows, and must declare it.
     /// </summary>
-    private void RequireNoRename(List<SharedPlace> places)
+    /// <remarks>
+    /// An older version lacks only members that are younger than all of its own. Any other gap is a removal, or the second half of
+    /// a rename in two releases. Only a partial reader needs no declaration for it.
+    /// </remarks>
+    private IEnumerable<LoomException> CheckLostMembers(List<SharedPlace> places)
     {
-        if (
-            places.Find(one => NewsOf(one).Any()) is not { } grown
-            || places.Find(one => one.LostMembers.Any()) is not { } place
-        )
+        SharedPlace? grown = places.Find(one => NewsOf(one).Any());
+        int youngest = places.SelectMany(one => one.KeptMembers).Max(one => (int?)one.Generation) ?? 0;
+        foreach (SharedPlace place in places)
         {
-            return;
+            foreach (MemberShape lost in place.LostMembers)
+            {
+                if (grown is not null)
+                {
+                    yield return MaybeRenamed(place, lost, grown);
+                }
+                else if (lost.Generation <= youngest && StillHas(place.Own.Source, lost.Name))
+                {
+                    yield return errors.NoLongerRead(place, lost);
+                }
+                else if (
+                    use == ClassUse.Upgrade
+                    || (use == ClassUse.Write && lost.Generation < youngest && place.Own.Source is not null)
+                )
+                {
+                    yield return errors.Removed(place, lost);
+                }
+            }
         }
+    }
 
-        MemberShape lost = place.LostMembers.First();
+    private LoomException MaybeRenamed(SharedPlace place, MemberShape lost, SharedPlace grown)
+    {
         string form = stored.Types[lost.Type!.Value].Forms[0];
         MemberShape[] candidates =
         [
@@ -137,74 +101,117 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
         string added = candidates is [var first, ..]
             ? ShapePath.Member(place.Path, first.Name)
             : ShapePath.Member(grown.Path, NewsOf(grown).First().Name);
-        throw errors.MaybeRenamed(place, lost, added, candidates);
+        return errors.MaybeRenamed(place, lost, added, candidates);
+    }
+
+    /// <summary>A record stores <c>Read | Write</c> as <c>All</c> if the enum has such a name, and would gain each flag that this gains.</summary>
+    private IEnumerable<LoomException> CheckFlags(SharedPlace place) =>
+        from value in place.Own.Cases ?? []
+        join known in place.Stored.Cases ?? [] on value.Name equals known.Name
+        where DefaultValues.Differ(known, value)
+        select errors.OtherFlags(place, value.Name, known.Default!);
+
+    private LoomException? CheckForm(SharedPlace place)
+    {
+        string form = place.Own.Forms[0];
+        string[] forms = place.Stored.Forms;
+        bool isDeclared =
+            place.Own.FormerForm is { } former && ShapeForms.MayBecome(former, form) && Reads(former, forms);
+
+        // The name of an enum's value is a text, but not each text is such a name.
+        bool readsName =
+            use != ClassUse.Write
+            && form == nameof(String)
+            && Array.TrueForAll(forms, one => one.TrimEnd('?') == ShapeForms.EnumByName);
+        if (!Reads(form, forms) && !isDeclared && !readsName)
+        {
+            return errors.OtherForm(place, Array.FindLast(forms, one => !ShapeForms.Holds(form, one))!);
+        }
+
+        if (place is { Stored.Discriminator: { } before, Own.Discriminator: { } now } && before != now)
+        {
+            return errors.OtherForm(place.Path, $"an object whose type is in {before}", $"one whose type is in {now}");
+        }
+
+        // A class without derived types knows one by the usual name alone, and would read any other as its base type.
+        return
+            place
+                is {
+                    Stored: { Discriminator: null, Members: not null },
+                    Own.Discriminator: not (null or ShapeForms.UsualDiscriminator)
+                }
+            ? errors.OtherDiscriminator(place)
+            : null;
+
+        // A form that is stored already has passed once, so it is that of a rollback.
+        static bool Reads(string form, string[] forms) =>
+            forms.Contains(form) || Array.TrueForAll(forms, one => ShapeForms.Holds(form, one));
     }
 
     /// <summary>Where a number is stored, a name of C# must not move to another number, as when an enum is reordered.</summary>
-    private void RequireSameMeanings(SharedPlace place, MemberShape[]? before, MemberShape[]? now)
+    private IEnumerable<LoomException> CheckMeanings(SharedPlace place, MemberShape[]? before, MemberShape[]? now)
     {
         ILookup<string, string> numbers = (
             from one in before ?? []
             from meaning in one.Meanings ?? []
             select (Meaning: meaning, one.Name)
         ).ToLookup(one => one.Meaning, one => one.Name);
-        foreach (MemberShape member in now ?? [])
-        {
-            if (
-                Array.Find(member.Meanings ?? [], one =>
-                    numbers.Contains(one) && !numbers[one].Contains(member.Name)
-                ) is
-                { } moved
-            )
-            {
-                throw errors.Renumbered(place, moved, numbers[moved].First(), member.Name);
-            }
-        }
+        return from member in now ?? []
+            from meaning in member.Meanings ?? []
+            where numbers.Contains(meaning) && !numbers[meaning].Contains(member.Name)
+            select errors.Renumbered(place, meaning, numbers[meaning].First(), member.Name);
     }
 
     /// <summary>An older version lacks only values and derived types that came later, and has none that are new.</summary>
-    private void RequireCases(SharedPlace place)
+    private IEnumerable<LoomException> CheckCases(SharedPlace place)
     {
-        // A class without derived types reads the members that it has from any of them.
-        bool readsBase = !writes && place.Own is { Members: not null, Cases: null };
-        bool addsCase = place.AddedCases.Any();
-        if (!readsBase && place.LostCases.FirstOrDefault(one => addsCase || !one.MayBeMissing) is { } lost)
+        // A reader with a property for the discriminator has said that it tells the derived types apart by itself.
+        if (use == ClassUse.Read && place.Own.Members?.Any(one => one.Name == place.Stored.Discriminator) == true)
         {
-            throw errors.LostCase(place, lost);
+            return [];
         }
+
+        bool addsCase = place.AddedCases.Any();
+        return place.LostCases.Where(one => addsCase || !one.MayBeMissing).Select(lost => errors.LostCase(place, lost));
     }
 
     /// <summary>Each class must read the same value from a record that lacks a member.</summary>
-    private void RequireDefaults(SharedPlace place)
+    private IEnumerable<LoomException> CheckDefaults(SharedPlace place)
     {
         if (place is not { Stored.Members: { } before, Own.Members: { } now })
         {
-            return;
+            yield break;
         }
 
-        foreach (MemberShape member in now)
+        foreach (MemberShape member in now.Where(one => one.Name != place.Stored.Discriminator))
         {
             MemberShape? known = Array.Find(before, one => one.Name == member.Name);
             if (member.IsRequired && known is null or { MayBeMissing: true, IsRequired: false })
             {
-                throw errors.NoDefault(place, member);
+                yield return errors.NoDefault(place, member, known?.Default);
             }
-
-            if (
-                (known?.MayBeMissing == true || member.MayBeMissing)
-                && DefaultValues.IsNew(known?.Defaults, member.Defaults)
+            else if (
+                known is null
+                && place.Own.Source is { } owner
+                && UnseenInitializers.Find(owner, member) is { } value
             )
             {
-                throw errors.OtherDefault(place, member, known!.Defaults![^1]);
+                yield return errors.UnseenInitializer(place, member, value);
+            }
+            else if ((known?.MayBeMissing == true || member.MayBeMissing) && DefaultValues.Differ(known, member))
+            {
+                yield return errors.OtherDefault(place, member, known!.Default!);
             }
         }
-
-        if (
-            writes
-            && place.LostMembers.FirstOrDefault(one => one is { IsRequired: true, MayBeMissing: false }) is { } needed
-        )
-        {
-            throw errors.LacksRequired(place, needed);
-        }
     }
+}
+
+/// <summary>What a class does with the records of a map.</summary>
+internal enum ClassUse
+{
+    Read,
+    Write,
+
+    /// <summary>It reads an older version for an upgrade function. A member that it skips is gone with the record's next write.</summary>
+    Upgrade,
 }

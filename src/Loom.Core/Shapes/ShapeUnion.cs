@@ -16,7 +16,7 @@ internal sealed class ShapeUnion
     private const int MaxTypes = StoredShape.MaxBytes / 16;
 
     private readonly Dictionary<(int? Stored, int? Own), int> positions = [];
-    private readonly Queue<(TypeShape? Stored, TypeShape? Own, string Path)> open = [];
+    private readonly Queue<(TypeShape? Stored, TypeShape? Own, string Path, MemberShape? Holder)> open = [];
     private readonly TypeShape[] storedTypes;
     private readonly TypeShape[] ownTypes;
     private readonly int generation;
@@ -27,10 +27,10 @@ internal sealed class ShapeUnion
         ownTypes = own.Types;
         generation = 1 + (storedTypes.SelectMany(one => one.Members ?? []).Max(one => (int?)one.Generation) ?? -1);
         List<TypeShape> types = [];
-        _ = Visit(stored is null ? null : 0, 0, "");
-        while (open.TryDequeue(out (TypeShape? Stored, TypeShape? Own, string Path) next))
+        _ = Visit(stored is null ? null : 0, 0, "", holder: null);
+        while (open.TryDequeue(out (TypeShape? Stored, TypeShape? Own, string Path, MemberShape? Holder) next))
         {
-            types.Add(Unite(next.Stored, next.Own, next.Path));
+            types.Add(Unite(next.Stored, next.Own, next.Path, next.Holder));
         }
 
         Result = new(own.Format, [.. types]);
@@ -45,7 +45,7 @@ internal sealed class ShapeUnion
     public List<SharedPlace> Shared { get; } = [];
 
     /// <summary>Returns the position that the union of two types gets, and queues them if they are a new pair.</summary>
-    private int? Visit(int? stored, int? own, string path)
+    private int? Visit(int? stored, int? own, string path, MemberShape? holder)
     {
         if (stored is null && own is null)
         {
@@ -55,15 +55,23 @@ internal sealed class ShapeUnion
         if (positions.TryAdd((stored, own), positions.Count))
         {
             open.Enqueue(
-                (stored is null ? null : storedTypes[stored.Value], own is null ? null : ownTypes[own.Value], path)
+                (
+                    stored is null ? null : storedTypes[stored.Value],
+                    own is null ? null : ownTypes[own.Value],
+                    path,
+                    holder
+                )
             );
         }
 
         return positions.Count <= MaxTypes ? positions[(stored, own)] : throw ShapeErrors.TooLarge();
     }
 
-    private TypeShape Unite(TypeShape? stored, TypeShape? own, string path)
+    private TypeShape Unite(TypeShape? stored, TypeShape? own, string path, MemberShape? holder)
     {
+        bool isOpen = stored?.IsOpen == true || own?.IsOpen == true;
+        HasNews |= isOpen && stored?.IsOpen != true;
+
         // A type that takes any JSON says nothing about its place, so the other one counts alone.
         if (stored is not null && own?.Forms is [ShapeForms.Any])
         {
@@ -75,23 +83,37 @@ internal sealed class ShapeUnion
         }
 
         bool isShared = stored is not null && own is not null;
-        if (isShared)
+        SharedPlace? place = isShared ? new(path, stored!, own!) { Holder = holder } : null;
+        if (place is not null)
         {
-            Shared.Add(new(path, stored!, own!));
+            Shared.Add(place);
         }
 
+        // A writer that lacks such a member gets an error for each object without it, so no record will ever lack it.
+        MemberShape[] required = [.. place?.LostMembers.Where(one => one.IsRequired) ?? []];
         bool bothHaveMembers = stored?.Members is not null && own?.Members is not null;
         return new(Unite(stored?.Forms, own?.Forms)!)
         {
-            Key = Visit(stored?.Key, own?.Key, ShapePath.Key(path)),
-            Element = Visit(stored?.Element, own?.Element, ShapePath.Element(path)),
-            Members = Unite(stored?.Members, own?.Members, bothHaveMembers, name => ShapePath.Member(path, name)),
-            Cases = Unite(stored?.Cases, own?.Cases, isShared, name => ShapePath.Case(path, name)),
+            Key = Visit(stored?.Key, own?.Key, ShapePath.Key(path), holder: null),
+            Element = Visit(stored?.Element, own?.Element, ShapePath.Element(path), holder),
+            Members = Unite(
+                stored?.Members,
+                own?.Members,
+                name => bothHaveMembers && !Array.Exists(required, one => one.Name == name),
+                name => ShapePath.Member(path, name)
+            ),
+            Cases = Unite(stored?.Cases, own?.Cases, _ => isShared, name => ShapePath.Case(path, name)),
             Discriminator = stored?.Discriminator ?? own?.Discriminator,
+            IsOpen = isOpen,
         };
     }
 
-    private MemberShape[]? Unite(MemberShape[]? stored, MemberShape[]? own, bool isShared, Func<string, string> pathOf)
+    private MemberShape[]? Unite(
+        MemberShape[]? stored,
+        MemberShape[]? own,
+        Func<string, bool> isShared,
+        Func<string, string> pathOf
+    )
     {
         if (stored is null && own is null)
         {
@@ -103,7 +125,7 @@ internal sealed class ShapeUnion
         return
         [
             .. from name in before.Concat(now).Select(one => one.Key).Distinct()
-            select Unite(before[name].FirstOrDefault(), now[name].FirstOrDefault(), isShared, pathOf(name)),
+            select Unite(before[name].FirstOrDefault(), now[name].FirstOrDefault(), isShared(name), pathOf(name)),
         ];
     }
 
@@ -115,12 +137,14 @@ internal sealed class ShapeUnion
         {
             IsRequired = stored?.IsRequired == true || own?.IsRequired == true,
             MayBeMissing = stored?.MayBeMissing == true || usesDefault || (isShared && own is null),
-            Defaults = DefaultValues.Unite(stored?.Defaults, own?.Defaults),
+
+            // While no record lacks the member, a class may change its default, and the last writer's counts.
+            Default = DefaultValues.Differ(stored, own) ? own!.Default : stored?.Default ?? own?.Default,
         };
         HasNews |= union != stored;
         return union with
         {
-            Type = Visit(stored?.Type, own?.Type, path),
+            Type = Visit(stored?.Type, own?.Type, path, own),
             Meanings = Unite(stored?.Meanings, own?.Meanings),
         };
     }

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Loom.Core.Shapes;
 
@@ -26,6 +27,13 @@ internal sealed record TypeShape(string[] Forms)
     /// <summary>The name of the member that tells derived types apart, such as <c>$type</c>.</summary>
     public string? Discriminator { get; init; }
 
+    /// <summary>Whether some class may write any members here, as one with <c>[JsonExtensionData]</c> or a <c>JsonElement</c> does.</summary>
+    public bool IsOpen { get; init; }
+
+    /// <summary>The form that a <see cref="LoomFormerTypeAttribute"/> declares for the place. It is null in a stored shape.</summary>
+    [JsonIgnore]
+    public string? FormerForm { get; init; }
+
     /// <summary>The type of this process that the shape describes. It is null in a stored shape.</summary>
     [JsonIgnore]
     public Type? Source { get; init; }
@@ -45,10 +53,10 @@ internal sealed record MemberShape(string Name)
     public bool MayBeMissing { get; init; }
 
     /// <summary>
-    /// The JSON that classes read from a record without the member (<see cref="DefaultValues"/>). For a combination of flags, it is
+    /// The JSON that each class reads from a record without the member (<see cref="PropertyDefault"/>). For a combination of flags, it is
     /// the flags that its name stands for.
     /// </summary>
-    public string[]? Defaults { get; init; }
+    public string? Default { get; init; }
 
     /// <summary>When the member came. Those of the first class have 0, and each class that adds members gives them the next number.</summary>
     public int Generation { get; init; }
@@ -59,4 +67,8 @@ internal sealed record MemberShape(string Name)
     /// <summary>The property or field of this process. It is null in a stored shape.</summary>
     [JsonIgnore]
     public MemberInfo? Source { get; init; }
+
+    /// <summary>How this process serializes the member. It is null in a stored shape, and for other formats than JSON.</summary>
+    [JsonIgnore]
+    public JsonPropertyInfo? Property { get; init; }
 }

@@ -25,7 +25,7 @@ internal sealed record ValueShape(string Format, TypeShape[] Types)
             string text = isRepeated ? $"the same as {ShapePath.Show(shown[position])}" : TextOf(type);
             yield return (
                 next.Path,
-                next.Member is { MayBeMissing: true, Defaults: [.., var value] } ? $"{text}, default {value}" : text
+                next.Member is { MayBeMissing: true, Default: { } value } ? $"{text}, default {value}" : text
             );
             for (int i = inner.Length - 1; i >= 0 && !isRepeated; i--)
             {

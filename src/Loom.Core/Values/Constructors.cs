@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 namespace Loom.Core.Values;
 
 /// <summary>
-/// Inspects the constructors of a type, to tell which of its members are required, and which have a default.
+/// Inspects the constructors of a type, to tell which of them a read runs, and which parameters they have.
 /// </summary>
 [RequiresUnreferencedCode(StateContract.Reflects)]
 internal sealed class Constructors
@@ -16,11 +16,9 @@ internal sealed class Constructors
     /// </summary>
     private readonly ConstructorInfo[] usual;
 
-    private Initializers? initializers;
-
     public Constructors(Type type)
     {
-        // The copy constructor of a record runs no initializers.
+        // The copy constructor of a record says nothing about defaults.
         ConstructorInfo[] all =
         [
             .. type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
@@ -33,12 +31,6 @@ internal sealed class Constructors
             Marked is not null ? [Marked]
             : Array.Exists(withParameters, one => one.IsPublic) ? Array.FindAll(withParameters, one => one.IsPublic)
             : withParameters;
-
-        StateField[] fields = StateField.Of(type);
-        Closest = usual.MaxBy(one =>
-            one.GetParameters()
-                .Sum(parameter => Array.Exists(fields, field => Binds(parameter, field.BareName)) ? 1 : -1)
-        );
     }
 
     /// <summary>
@@ -50,15 +42,11 @@ internal sealed class Constructors
     /// <summary>Whether deserializing the type starts with a parameterless constructor, which may be private.</summary>
     public bool HasParameterless { get; }
 
-    /// <summary>The constructor whose parameters fit the fields best, or null if none has parameters.</summary>
-    public ConstructorInfo? Closest { get; }
+    /// <inheritdoc cref="usual"/>
+    public IReadOnlyList<ConstructorInfo> Usual => usual;
 
-    /// <summary>Returns the field initializers of <see cref="Closest"/>, which are compiled at the first call.</summary>
-    [RequiresDynamicCode(StateContract.Reflects)]
-    public Initializers GetInitializers() => initializers ??= new(Closest!);
-
-    public static bool Binds(ParameterInfo parameter, string member) =>
-        member.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase);
+    public static bool Binds(ParameterInfo parameter, string? member) =>
+        member?.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase) == true;
 
     /// <summary>Returns the default of a parameter as a value of its type, or null if it has none.</summary>
     public static object? DefaultOf(ParameterInfo parameter)
@@ -82,12 +70,12 @@ internal sealed class Constructors
         );
 
     /// <summary>
-    /// Returns the constructor parameter with the name of a field, if possible one that has a default, or null if there
+    /// Returns the constructor parameter with this name, if possible one that has a default, or null if there
     /// is none.
     /// </summary>
-    public ParameterInfo? ParameterOf(StateField field) =>
+    public ParameterInfo? ParameterOf(string? name) =>
         usual
             .SelectMany(one => one.GetParameters())
-            .Where(parameter => Binds(parameter, field.BareName))
+            .Where(parameter => Binds(parameter, name))
             .MaxBy(parameter => parameter.HasDefaultValue);
 }

@@ -6,12 +6,13 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Loom.Core.Values;
 
-/// <summary>Keeps a <c>JsonSerializerContext</c> from storing computed properties, as <see cref="StateContract"/> does for reflection.</summary>
+/// <summary>Gives a <c>JsonSerializerContext</c> the rules that <see cref="StateContract"/> has for reflection: it stores no computed
+/// properties, and a property that a record lacks gets its default.</summary>
 internal static class ContextState
 {
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Changed = [];
 
-    /// <summary>Returns the same metadata without computed properties. Metadata that is not a context's own stays as it is.</summary>
+    /// <summary>Returns the same metadata with those rules. Metadata that is not a context's own stays as it is.</summary>
     public static JsonTypeInfo<T> Of<T>(JsonTypeInfo<T> type) =>
         type is { OriginatingResolver: JsonSerializerContext, IsReadOnly: true }
             ? (JsonTypeInfo<T>)Changed.GetValue(type.Options, Change).GetTypeInfo(typeof(T))
@@ -21,7 +22,7 @@ internal static class ContextState
     {
         JsonSerializerOptions changed = new(options)
         {
-            TypeInfoResolver = options.TypeInfoResolver!.WithAddedModifier(DropComputed),
+            TypeInfoResolver = options.TypeInfoResolver!.WithAddedModifier(DropComputed).WithAddedModifier(UseDefaults),
         };
         changed.MakeReadOnly();
         return changed;
@@ -34,6 +35,42 @@ internal static class ContextState
             type.Properties.Remove(member);
         }
     }
+
+    private static void UseDefaults(JsonTypeInfo type)
+    {
+        foreach (JsonPropertyInfo member in type.Properties.Where(one => one.Get is not null))
+        {
+            bool isDeclared = TryFindDeclared(member, out object? value);
+            if (isDeclared || member.AssociatedParameter is { HasDefaultValue: true, DefaultValue: not null })
+            {
+                StateMembers.NoteDeclaredDefault(member);
+            }
+
+            if (isDeclared && member is { AssociatedParameter: null, Set: { } set })
+            {
+                // The serializer calls this after the constructor, and before it sets the stored properties.
+                type.OnDeserializing += target => set(target, value is Array array ? array.Clone() : value);
+            }
+
+            bool hasDefault = member.PropertyType.IsValueType || member.IsGetNullable;
+            bool isExplicit =
+                member.AttributeProvider?.IsDefined(typeof(JsonRequiredAttribute), inherit: false) == true;
+            if (member.IsRequired && hasDefault && !isExplicit)
+            {
+                member.IsRequired = false;
+                StateMembers.NoteMandatory(member);
+            }
+        }
+    }
+
+    /// <summary>Returns whether a property or its constructor parameter has a <c>[DefaultValue]</c>.</summary>
+    public static bool TryFindDeclared(JsonPropertyInfo member, out object? value) =>
+        DeclaredDefaults.TryFind(
+            member.PropertyType,
+            $"{TypeFacts.NameOf(member.DeclaringType)}.{JsonFaults.NameOf(member)}",
+            [member.AttributeProvider, member.AssociatedParameter?.AttributeProvider],
+            out value
+        );
 
     /// <summary>An override stays, because an index on the abstract property could not tell that a derived type computes it.</summary>
     private static bool IsComputed(JsonPropertyInfo member, JsonTypeInfo owner) =>

@@ -14,7 +14,7 @@ internal sealed class JsonFormat(JsonTypeInfo writtenAs, JsonTypeInfo readAs, Fu
 {
     public override string FixOfMember =>
         readAs.Options.TypeInfoResolver is StateResolver
-            ? "Let no converter, callback or ignore condition change it. If Loom cannot store it, as a lock or a Lazy, set it in an initializer or in a parameterless constructor, which may be private."
+            ? "Let no converter, callback or ignore condition change it. If Loom cannot store it, as a lock or a Lazy, give the class a parameterless constructor, which may be private, and set it there or in an initializer."
             : "A JsonSerializerContext sets only public members. Give it a public getter, and a public setter or a parameter in a [JsonConstructor], which must not change the value. A public field needs IncludeFields.";
 
     public override string FixOfType =>

@@ -1,141 +1,122 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text.Json;
+using System.Reflection;
 
 namespace Loom.Core.Values;
 
 /// <summary>
-/// Finishes an object from the members that were read for it. Usually it only sets the fields. If the JSON lacks a
-/// field, because the record is older than the field or the field is never stored, it first gives that field its
-/// default.
+/// Finishes an object whose read runs code of the application: a <c>[JsonConstructor]</c>, or the setter of a property
+/// without a field. That code runs before the stored fields are set for good, so that it cannot change them.
 /// </summary>
 [RequiresUnreferencedCode(StateContract.Reflects), RequiresDynamicCode(StateContract.Reflects)]
-internal sealed class ObjectBuilder(Type type, Constructors constructors, IReadOnlyList<StoredMember> members)
+internal sealed class ObjectBuilder(
+    Type type,
+    Constructors constructors,
+    FieldDefaults defaults,
+    IReadOnlyList<StoredMember> members
+)
 {
-    /// <summary>
-    /// The advice in the error message for a class whose default field values Loom cannot find out when it deserializes
-    /// one.
-    /// </summary>
-    public const string Fix = "Give the class a parameterless constructor that sets its defaults. It may be private.";
-
-    /// <summary>
-    /// The maximum number of plans that are kept for a type. JSON that leaves out its nulls can have very many lists of
-    /// members. A further plan then replaces the oldest one.
-    /// </summary>
-    public const int MaxPlans = 32;
-
-    // Plans are immutable, so threads share them without a lock. A race only makes a plan twice.
-    private readonly DefaultsPlan?[] plans = new DefaultsPlan?[MaxPlans];
-    private uint plansKept;
-
-    private readonly StateField[] fields = StateField.Of(type);
+    private readonly int fieldCount = StateField.Of(type).Length;
+    private readonly StoredMember[] required = [.. members.Where(member => member.IsRequired)];
     private readonly bool hasSetters = members.Any(member => member is { State: null, Set: not null });
 
-    /// <summary>
-    /// Whether deserializing the type needs this builder, to run a constructor or a setter, or to give missing fields
-    /// their defaults. If not, the serializer sets each field as it reads it.
-    /// </summary>
-    public bool IsNeeded =>
-        constructors.Marked is not null
-        || hasSetters
-        || (
-            constructors.HasParameterless
-                ? Array.Exists(fields, one => constructors.ParameterOf(one) is { HasDefaultValue: true })
-                : members.Count(member => member is { State: not null, IsRequired: true }) < fields.Length
-        );
+    private readonly Argument[] arguments = Array.ConvertAll(
+        constructors.Marked?.GetParameters() ?? [],
+        parameter => new Argument(parameter, [.. members.Where(member => Constructors.Binds(parameter, member.Name))])
+    );
+
+    /// <summary>Whether a read needs this builder. If not, the serializer sets each field as it reads it.</summary>
+    public bool IsNeeded => constructors.Marked is not null || hasSetters;
 
     /// <summary>Sets the fields of an object whose JSON has just been read.</summary>
-    /// <exception cref="JsonException">A field is missing, and only the body of a constructor knows its
-    /// default.</exception>
     public void Finish(object target)
     {
-        ReadOnlySpan<(object Member, object? Value)> read = ReadMembers.Of(target);
-        if (constructors.Marked is null && HasAllFields(read))
+        // The values are copied, because the application's code may deserialize other objects on this thread. If the JSON
+        // repeats a member, its last value counts.
+        Dictionary<StoredMember, object?> read = [];
+        foreach ((object member, object? value) in ReadMembers.Of(target))
         {
-            foreach ((object member, object? value) in read)
+            if (member is StoredMember stored)
             {
-                if (member is StoredMember { State: not null, Set: { } set })
-                {
-                    set(target, value);
-                }
+                read[stored] = value;
             }
+        }
 
-            ReadMembers.End(target);
+        ReadMembers.End(target);
+        if (!Array.TrueForAll(required, read.ContainsKey))
+        {
+            // The serializer throws next, and names the missing member.
             return;
         }
 
-        // The values are copied, because the application's code may deserialize other objects on this thread.
-        object?[] values = new object?[read.Length];
-        for (int i = 0; i < values.Length; i++)
+        if (constructors.Marked is { } constructor)
         {
-            values[i] = read[i].Value;
+            Set(target, read, static member => member.State is not null);
+            object?[] passed = Array.ConvertAll(arguments, argument => argument.ValueIn(target, read));
+            constructor.Invoke(target, BindingFlags.DoNotWrapExceptions, null, passed, null);
+            defaults.Set(target);
         }
 
-        DefaultsPlan? plan = PlanFor(read);
-        ReadMembers.End(target);
-        plan?.Run(target, values);
+        // A property without a field of its own may fill a missing one, as after a rename. Its setter sees the stored
+        // scalars, and no stored collection, because it might add to that a second time.
+        if (hasSetters && read.Keys.Count(static member => member.State is not null) < fieldCount)
+        {
+            Set(target, read, static member => member.State is { } state && TypeFacts.IsScalar(state.Field.FieldType));
+            Set(target, read, static member => member.State is null);
+        }
+
+        Set(target, read, static member => member.State is not null);
     }
 
-    private bool HasAllFields(ReadOnlySpan<(object Member, object? Value)> read)
+    private static void Set(object target, Dictionary<StoredMember, object?> read, Func<StoredMember, bool> isChosen)
     {
-        if (read.Length < fields.Length)
+        foreach ((StoredMember member, object? value) in read)
         {
-            return false;
-        }
-
-        // Members come in about the order of their fields, so each search begins where the last one ended.
-        int next = 0;
-        foreach (StateField field in fields)
-        {
-            int tries = 0;
-            while (tries < read.Length && (read[(next + tries) % read.Length].Member as StoredMember)?.State != field)
+            if (isChosen(member))
             {
-                tries++;
+                member.Set?.Invoke(target, value);
             }
-
-            if (tries == read.Length)
-            {
-                return false;
-            }
-
-            next += tries + 1;
         }
-
-        return true;
     }
 
-    /// <summary>
-    /// Returns the plan for an object with these members. It returns null if a required member is missing, because the
-    /// serializer throws next, and names that member.
-    /// </summary>
-    private DefaultsPlan? PlanFor(ReadOnlySpan<(object Member, object? Value)> read)
+    /// <summary>A parameter of the constructor, with the members that have its name.</summary>
+    [RequiresUnreferencedCode(StateContract.Reflects)]
+    private sealed class Argument(ParameterInfo parameter, StoredMember[] members)
     {
-        foreach (DefaultsPlan? kept in plans)
+        private readonly Type type = parameter.ParameterType.IsByRef
+            ? parameter.ParameterType.GetElementType()!
+            : parameter.ParameterType;
+
+        /// <summary>Returns the value to pass. The object has its defaults and its stored fields by now.</summary>
+        public object? ValueIn(object target, Dictionary<StoredMember, object?> read)
         {
-            if (kept is not null && kept.Fits(read))
+            foreach (StoredMember member in members)
             {
-                return kept;
+                if (!read.TryGetValue(member, out object? value))
+                {
+                    if (parameter.HasDefaultValue)
+                    {
+                        continue;
+                    }
+
+                    value = member.State?.Field.GetValue(target);
+                }
+
+                if (value is null || type.IsInstanceOfType(value))
+                {
+                    return value;
+                }
+
+                // The field is a list and the parameter an array, for example. The property has the parameter's type.
+                if (
+                    member.State?.Property is { CanRead: true } property
+                    && type.IsAssignableFrom(property.PropertyType)
+                )
+                {
+                    return property.GetValue(target);
+                }
             }
+
+            return Constructors.DefaultOf(parameter);
         }
-
-        return MakePlan(Array.ConvertAll(read.ToArray(), one => one.Member as StoredMember));
-    }
-
-    private DefaultsPlan? MakePlan(StoredMember?[] read)
-    {
-        if (members.Any(member => member.IsRequired && Array.IndexOf(read, member) < 0))
-        {
-            return null;
-        }
-
-        DefaultsPlan plan = new(type, constructors, members, read);
-
-        // JSON may repeat a member any number of times, and a kept plan must be small.
-        if (read.Length <= members.Count)
-        {
-            uint number = Interlocked.Increment(ref plansKept) - 1;
-            Volatile.Write(ref plans[number % MaxPlans], plan);
-        }
-
-        return plan;
     }
 }

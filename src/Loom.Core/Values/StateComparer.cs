@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -57,6 +58,13 @@ internal sealed class StateComparer(ValueFormat format)
     [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "The attributes above keep these methods.")]
     private static object? ContentOf(object holder, string method) =>
         holder.GetType().GetMethod(method)!.Invoke(holder, null);
+
+    /// <summary>C# compiles the lambda of an initializer once for each constructor, and a read runs another one than the caller.</summary>
+    private static bool AreOneInitializer(MethodInfo put, MethodInfo read) =>
+        put.DeclaringType == read.DeclaringType
+        && put.Name.StartsWith("<.ctor>", StringComparison.Ordinal)
+        && read.Name.StartsWith("<.ctor>", StringComparison.Ordinal)
+        && put.Name.Split('_')[^1] == read.Name.Split('_')[^1];
 
     private Loss? Compare(Type declared, object? put, object? read)
     {
@@ -149,7 +157,7 @@ internal sealed class StateComparer(ValueFormat format)
             put.Equals(read)
                 || (
                     put.HasSingleTarget
-                    && put.Method == read.Method
+                    && (put.Method == read.Method || AreOneInitializer(put.Method, read.Method))
                     && Compare(typeof(object), put.Target, read.Target) is null
                 ),
             LossKind.NoFormat,

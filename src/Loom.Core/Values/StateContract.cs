@@ -17,12 +17,14 @@ internal sealed class StateContract
 
     private readonly JsonTypeInfo type;
     private readonly Constructors constructors;
+    private readonly FieldDefaults defaults;
     private readonly Dictionary<JsonPropertyInfo, StoredMember> members = [];
 
     private StateContract(JsonTypeInfo type)
     {
         this.type = type;
         constructors = new(type.Type);
+        defaults = new(type.Type, constructors);
     }
 
     /// <summary>
@@ -88,8 +90,11 @@ internal sealed class StateContract
             if (IsStored(field))
             {
                 Store(field);
+                continue;
             }
-            else if (
+
+            _ = defaults.Add(field, storedName: null, mayBeLeftOut: constructors.HasParameterless);
+            if (
                 field.IsShownByProperty
                 && field.Property.PropertyType == field.Field.FieldType
                 && FindUnclaimed(field.Property) is { } shown
@@ -104,20 +109,28 @@ internal sealed class StateContract
             KeepOrDrop(member);
         }
 
-        Type made = type.Type;
-        if (!constructors.HasParameterless)
-        {
-            type.CreateObject = () => RuntimeHelpers.GetUninitializedObject(made);
-        }
-        else if (type.CreateObject is null)
-        {
-            type.CreateObject = () => Activator.CreateInstance(made, nonPublic: true)!;
-        }
-
-        ObjectBuilder builder = new(made, constructors, [.. members.Values]);
+        type.CreateObject = CreatorOfObjects();
+        ObjectBuilder builder = new(type.Type, constructors, defaults, [.. members.Values]);
         if (builder.IsNeeded)
         {
             ReadThrough(builder);
+        }
+    }
+
+    /// <summary>Returns the function that makes the object with which each read starts. That object has all defaults.</summary>
+    private Func<object> CreatorOfObjects()
+    {
+        Type made = type.Type;
+        Func<object> create = constructors.HasParameterless
+            ? type.CreateObject ?? (() => Activator.CreateInstance(made, nonPublic: true)!)
+            : () => RuntimeHelpers.GetUninitializedObject(made);
+        return defaults.Any ? CreateWithDefaults : create;
+
+        object CreateWithDefaults()
+        {
+            object target = create();
+            defaults.Set(target);
+            return target;
         }
     }
 
@@ -156,8 +169,33 @@ internal sealed class StateContract
             member.Set = state.SetValue;
         }
 
-        member.IsRequired = isMarkedRequired || (IsAlwaysWritten(member) && IsRequired(field));
+        DecideDefault(member, field, isMarkedRequired);
         members.Add(member, new(field.BareName, field, member.Set) { IsRequired = member.IsRequired });
+    }
+
+    /// <summary>Gives a stored field its default. Only a field that has none makes a record without it unreadable.</summary>
+    private void DecideDefault(JsonPropertyInfo member, StateField field, bool isMarkedRequired)
+    {
+        bool isAlwaysWritten = IsAlwaysWritten(member);
+        bool hasDefault = defaults.Add(field, member.Name, mayBeLeftOut: !isAlwaysWritten);
+        bool isMandatory = isMarkedRequired || (isAlwaysWritten && IsMandatory(field));
+
+        // A [JsonConstructor] may supply what the record lacks.
+        bool lacksDefault = !hasDefault && (constructors.Marked is null || isMandatory);
+        member.IsRequired = lacksDefault || field.Find<JsonRequiredAttribute>() is not null;
+        if (!field.Field.FieldType.IsValueType && !type.Options.RespectNullableAnnotations)
+        {
+            member.IsGetNullable = defaults.NullabilityOf(field) != NullabilityState.NotNull;
+        }
+
+        if (defaults.IsDeclared(field))
+        {
+            StateMembers.NoteDeclaredDefault(member);
+        }
+        else if (isMandatory)
+        {
+            StateMembers.NoteMandatory(member);
+        }
     }
 
     private bool IsAlwaysWritten(JsonPropertyInfo member) =>
@@ -165,19 +203,12 @@ internal sealed class StateContract
         && type.Options.DefaultIgnoreCondition == JsonIgnoreCondition.Never;
 
     /// <summary>
-    /// Returns whether a stored object is unreadable without this field. That is so if the constructors require it, and
-    /// for the private field of a struct, because a library may rename that. Otherwise each stored <c>Instant</c> would
-    /// then be read as 1970.
+    /// Returns whether each object gets this field from its creator (<see cref="StateMembers.NoteMandatory"/>). The private
+    /// field of a struct counts too, because a library may rename that. Each stored <c>Instant</c> would then be read as 1970.
     /// </summary>
-    private bool IsRequired(StateField field) =>
-        (type.Options.RespectRequiredConstructorParameters && constructors.Require(field))
-        || (
-            type.Type.IsValueType
-            && !field.Field.IsPublic
-            && !field.IsAutomatic
-            && !constructors.HasParameterless
-            && constructors.ParameterOf(field) is not { HasDefaultValue: true }
-        );
+    private bool IsMandatory(StateField field) =>
+        constructors.Require(field)
+        || (type.Type.IsValueType && !field.Field.IsPublic && !field.IsAutomatic && !constructors.HasParameterless);
 
     /// <summary>
     /// Creates the JSON member that stores a field, in place of <paramref name="old"/> if there is one. That is needed
@@ -237,7 +268,8 @@ internal sealed class StateContract
         }
         else if (member.Set is not null || isArgument)
         {
-            member.IsRequired = member.IsRequired && (isArgument || IsMarkedRequired(member));
+            member.IsRequired =
+                member.AttributeProvider?.IsDefined(typeof(JsonRequiredAttribute), inherit: false) == true;
             StateMembers.Exclude(member);
             members.Add(member, new(name, null, member.Set) { IsRequired = member.IsRequired });
         }

@@ -4,19 +4,33 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Loom.Core.Values;
 
-/// <summary>Tells the members of a JSON object that hold its state from those that only repeat it.</summary>
+/// <summary>Keeps what Loom knows about the members of a JSON object, beyond what the serializer's metadata can hold.</summary>
 internal static class StateMembers
 {
-    private static readonly ConditionalWeakTable<JsonPropertyInfo, object> Repeating = [];
+    private static readonly ConditionalWeakTable<JsonPropertyInfo, Notes> Known = [];
 
     /// <summary>Notes that a property has no field of its own. A read prefers the stored fields to its value.</summary>
-    public static void Exclude(JsonPropertyInfo member) => Repeating.AddOrUpdate(member, member);
+    public static void Exclude(JsonPropertyInfo member) => Known.GetOrCreateValue(member).RepeatsState = true;
+
+    /// <summary>Notes that the default of a member is written in an attribute or a parameter, and so is a constant.</summary>
+    public static void NoteDeclaredDefault(JsonPropertyInfo member) =>
+        Known.GetOrCreateValue(member).HasDeclaredDefault = true;
+
+    public static bool HasDeclaredDefault(JsonPropertyInfo member) => Known.GetOrCreateValue(member).HasDeclaredDefault;
+
+    /// <summary>
+    /// Notes that C# makes each creator of an object give this member a value. A stored value that lacks it is older than
+    /// the member, or else of another class.
+    /// </summary>
+    public static void NoteMandatory(JsonPropertyInfo member) => Known.GetOrCreateValue(member).IsMandatory = true;
+
+    public static bool IsMandatory(JsonPropertyInfo member) => Known.GetOrCreateValue(member).IsMandatory;
 
     /// <summary>Returns whether a read takes a part of the object's state from this member.</summary>
     public static bool Has(JsonPropertyInfo member, JsonTypeInfo owner) =>
         member is { Get: not null, IsExtensionData: false }
         && JsonFaults.IsReadBack(member, owner)
-        && !Repeating.TryGetValue(member, out _);
+        && !Known.GetOrCreateValue(member).RepeatsState;
 
     /// <summary>Returns how a member's value is serialized, which its own <c>[JsonConverter]</c> may decide.</summary>
     public static JsonTypeInfo ContractOf(JsonPropertyInfo member)
@@ -30,5 +44,14 @@ internal static class StateMembers
         }
 
         return options.GetTypeInfo(member.PropertyType);
+    }
+
+    private sealed class Notes
+    {
+        public bool RepeatsState { get; set; }
+
+        public bool HasDeclaredDefault { get; set; }
+
+        public bool IsMandatory { get; set; }
     }
 }

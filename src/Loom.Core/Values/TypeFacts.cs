@@ -23,6 +23,21 @@ internal static class TypeFacts
             || inner == typeof(TimeSpan);
     }
 
+    /// <summary>Whether a type is one of the built-in numbers, and no enum.</summary>
+    public static bool IsNumber(Type type) =>
+        !type.IsEnum && Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.Decimal;
+
+    /// <summary>Returns <c>default</c> of a type.</summary>
+    [UnconditionalSuppressMessage(
+        "Trimming",
+        "IL2067",
+        Justification = "The serializer boxes this struct, so it exists."
+    )]
+    public static object? ZeroOf(Type type) =>
+        type.IsValueType && Nullable.GetUnderlyingType(type) is null
+            ? RuntimeHelpers.GetUninitializedObject(type)
+            : null;
+
     /// <summary>
     /// Whether a type belongs to .NET or to F#. Loom never stores the private fields of such a type, because they
     /// change with the runtime.

@@ -23,7 +23,7 @@ internal sealed partial class ContextDefaultTests
         RequireRefusal(() => LoomSerializer.Json(DefaultsJson.Default.Base), "Tagged.Tags");
         RequireRefusal(() => LoomSerializer.Json(DefaultsJson.Default.Holder), "Limit.Most");
         RequireRefusal(() => LoomSerializer.Json(DefaultsJson.Default.Titled), "Titled.Title");
-        Assert.That(LoomSerializer.Json<Cluster>().Deserialize(store.Get("k")!.Value).Replicas, Is.EqualTo(3));
+        RequireRefusal(() => LoomSerializer.Json(DefaultsJson.Default.Declared), "Declared.Disks");
     }
 
     [Test]
@@ -64,6 +64,12 @@ internal sealed partial class ContextDefaultTests
         public string Title { get; init; } = Name;
     }
 
+    internal sealed class Declared
+    {
+        [System.ComponentModel.DefaultValue(2)]
+        public int Disks { get; init; }
+    }
+
     internal readonly record struct Point
     {
         public int X { get; init; }
@@ -88,6 +94,7 @@ internal sealed partial class ContextDefaultTests
     [JsonSerializable(typeof(Base))]
     [JsonSerializable(typeof(Holder))]
     [JsonSerializable(typeof(Titled))]
+    [JsonSerializable(typeof(Declared))]
     [JsonSerializable(typeof(Sound))]
     internal sealed partial class DefaultsJson : JsonSerializerContext;
 }

@@ -85,14 +85,7 @@ internal sealed class IndexedTypeChangeTests
         await index.RebuildAsync();
 
         Assert.That(await index.EqualTo((3, true, NewState.Sending, "", 0, 0, "en")).KeysAsync(), Is.EqualTo([1]));
-        Assert.That(
-            () => store.Map<int, Grown>("m").AddIndex("x", x => x.Undeclared).RebuildAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("[DefaultValue]")
-        );
-        Assert.That(
-            () => store.Map<int, Grown>("m").AddIndex("y", x => x.IsMany).RebuildAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt)
-        );
+        Assert.That(await map.GetAsync(1), Has.Property("Size").EqualTo(3).And.Property("Declared").EqualTo("en"));
     }
 
     [Test]
@@ -226,6 +219,9 @@ internal sealed class IndexedTypeChangeTests
 
     internal sealed record Grown(string Name, int Count, int Size = 3)
     {
+        private Grown()
+            : this("", 0, 0) { }
+
         public bool IsActive { get; init; } = true;
 
         public NewState State { get; init; } = NewState.Sending;
@@ -237,11 +233,7 @@ internal sealed class IndexedTypeChangeTests
         public decimal Price { get; init; }
 
         [DefaultValue("en")]
-        public string Declared { get; init; } = "en";
-
-        public string Undeclared { get; init; } = "en";
-
-        public bool IsMany { get; init; } = Count > 1;
+        public string Declared { get; init; } = "fr";
     }
 
     internal sealed class Converted

@@ -256,7 +256,7 @@ internal sealed class LoomIndexTests
         ILoomStore store = SuiteStore.Open();
         Users users = new(store);
         await users.Map.PutAsync(1, new User("a", 9));
-        await store.CorrectAsync("users", 1, "{}");
+        await store.CorrectAsync("users", 1, """{"Notes":1}""");
         Assert.That(async () => await users.Map.UpdateAsync(1, old => old), Refused(LoomErrorCode.UnreadableRecord));
         await users.Map.PutAsync(1, new User("a", 1));
         Assert.That(await users.ByAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }));

@@ -243,7 +243,7 @@ internal sealed class MapDefinitionTests
     {
         ILoomStore store = SuiteStore.Open();
         People people = await People.FillAsync(store);
-        await store.CorrectAsync("people", 20, """{"Email":"u20"}""");
+        await store.CorrectAsync("people", 20, """{"Email":"u20","Notes":1}""");
 
         Assert.That(() => people.ByEmail.EqualTo("u20").KeysAsync(), Refused(LoomErrorCode.UnreadableRecord));
         Assert.That(await people.ByEmail.EqualTo("u10").KeysAsync(), Is.EqualTo(new[] { 10 }));

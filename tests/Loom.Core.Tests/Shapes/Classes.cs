@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -37,18 +38,44 @@ internal sealed record ReplacedFixed(int Amount, bool Extra = false);
 
 internal sealed record WithId(int Amount)
 {
+    private WithId()
+        : this(0) { }
+
     public Guid Extra { get; init; } = Guid.NewGuid();
 }
 
 internal sealed record WithDay(int Amount)
 {
+    private WithDay()
+        : this(0) { }
+
     public DateTime Extra { get; init; } = DateTime.UtcNow.Date;
 }
 
 internal sealed record WithSeconds(int Amount)
 {
+    private WithSeconds()
+        : this(0) { }
+
     public long Extra { get; init; } = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 }
+
+internal sealed record WithIdFixed(int Amount)
+{
+    private WithIdFixed()
+        : this(0) { }
+
+    [property: DefaultValue(typeof(Guid), "00000000-0000-0000-0000-000000000000")]
+    public Guid Extra { get; init; } = Guid.NewGuid();
+}
+
+internal sealed record NeedyFixed(int Amount, [property: DefaultValue("")] string Language);
+
+internal sealed record FrenchFixed(int Amount = 0, [property: DefaultValue("en")] string Language = "fr");
+
+internal sealed record Priced(int Amount, decimal Price, string? Phone, List<string> Tags);
+
+internal sealed record Was<T>([property: LoomFormerType(typeof(int))] T Amount);
 
 [Flags]
 internal enum Rights
@@ -79,6 +106,9 @@ internal enum MoreRightsFixed
 
 internal sealed record WithLists(int Amount)
 {
+    private WithLists()
+        : this(0) { }
+
     public List<string> Tags { get; init; } = [];
 
     public English Settings { get; init; } = new();

@@ -36,6 +36,7 @@ internal static class Refactorings
         [
             new("add a member with a default", Plain, R<English>(n => new(n), x => x.Amount)),
             new("add a list and an object", Plain, R<WithLists>(n => new(n), x => x.Amount)),
+            new("add parameters without defaults", Plain, R<Priced>(n => new(n, 5, "1", ["a"]), x => x.Amount)),
             new("add a member of its own type", Plain, R<Tree>(n => new(n), x => x.Amount)),
             new("remove a member that has a default", R<English>(n => new(n), x => x.Amount), Plain),
             new(
@@ -135,21 +136,21 @@ internal static class Refactorings
                 "add a required member",
                 Plain,
                 R<Needy>(n => new(n, "en"), x => x.Amount),
-                "no constant default",
-                R<English>(n => new(n), x => x.Amount)
+                "[property: DefaultValue(\"\")]",
+                R<NeedyFixed>(n => new(n, "en"), x => x.Amount)
             ),
             new(
                 "add a new id",
                 Plain,
                 R<WithId>(n => new(n), x => x.Amount),
-                "= default",
-                R<Pair<Guid>>(n => new(n), x => x.Amount)
+                "DefaultValue(typeof(Guid), \"00000000-0000-0000-0000-000000000000\")",
+                R<WithIdFixed>(n => new(n), x => x.Amount)
             ),
             new(
                 "add the present day",
                 Plain,
                 R<WithDay>(n => new(n), x => x.Amount),
-                "= default",
+                "DefaultValue(typeof(DateTime), \"0001-01-01T00:00:00\")",
                 R<Pair<DateTime>>(n => new(n), x => x.Amount)
             ),
             new(
@@ -205,7 +206,7 @@ internal static class Refactorings
                 "add the Unix time",
                 Plain,
                 R<WithSeconds>(n => new(n), x => x.Amount),
-                "= default",
+                "DefaultValue(0)",
                 R<Pair<long>>(n => new(n), x => x.Amount)
             ),
             new(
@@ -221,6 +222,13 @@ internal static class Refactorings
                 R<MoreRights>(n => (MoreRights)(n + 1), x => (int)x - 1).Unindexed(),
                 "Keep All as it was",
                 R<MoreRightsFixed>(n => (MoreRightsFixed)(n + 1), x => (int)x - 1).Unindexed()
+            ),
+            new(
+                "make an integer a decimal",
+                Plain,
+                R<Of<decimal>>(n => new(n), x => (int)x.Amount).Unindexed(),
+                "[property: LoomFormerType(typeof(int))] on Of.Amount",
+                R<Was<decimal>>(n => new(n), x => (int)x.Amount).Unindexed()
             ),
             new("make the key a string", Plain, Keyed(id => $"{id}"), "Undo that change", Plain),
             new("add a part to the key", Plain, Keyed(id => (1, id)), "Undo that change", Plain),

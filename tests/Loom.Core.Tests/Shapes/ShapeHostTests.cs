@@ -39,9 +39,12 @@ internal sealed class ShapeHostTests
     public async Task A_host_that_can_only_read_starts_with_a_warning()
     {
         await using SuiteStore test = new();
-        await test.Store.Map<int, Needy>("m").PutAsync(1, new(1, "en"));
+        await test.Store.Map<int, Of<Stage>>("m").PutAsync(1, new(Stage.Paid));
         using WarningLines warnings = new();
-        using IHost host = await StartAsync<Account>(services => services.UseSuiteStore(test.StartProcess()), warnings);
+        using IHost host = await StartAsync<Of<string>>(
+            services => services.UseSuiteStore(test.StartProcess()),
+            warnings
+        );
         await Wait.UntilAsync(() => warnings.Text.Contains("each put will fail", StringComparison.Ordinal));
         await host.StopAsync();
     }

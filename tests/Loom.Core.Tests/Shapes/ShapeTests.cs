@@ -69,7 +69,7 @@ internal sealed class ShapeTests
     }
 
     [Test]
-    public async Task A_class_may_read_some_members_but_writes_without_a_required_one_only_if_it_says_so()
+    public async Task A_class_may_read_some_members_but_creates_a_record_without_a_required_one_only_if_it_says_so()
     {
         ILoomStore store = SuiteStore.Open();
         await store.Map<int, Needy>("m").PutAsync(1, new(100, "fr"));
@@ -77,7 +77,7 @@ internal sealed class ShapeTests
         Assert.That(await store.Map<int, Account>("m").GetAsync(1), Is.EqualTo(new Account(100)));
         await Assert.ThatAsync(
             () => store.Map<int, Account>("m").PutAsync(2, new()),
-            IsRefused.And.Message.Contains("[LoomRemoved(\"Language\")]")
+            ErrorCode.IsThrown(LoomErrorCode.OutdatedMap).And.Message.Contains("[LoomRemoved(\"Language\")]")
         );
         await store.Map<int, ReplacedFixed>("m").UpdateAsync(1, old => old! with { Amount = 105 });
         Assert.That(await store.Map<int, English>("m").GetAsync(1), Is.EqualTo(new English(105, "fr")));
@@ -94,14 +94,18 @@ internal sealed class ShapeTests
             async () => await store.Map<int, French>("m").GetAsync(1),
             IsRefused.And.Message.Contains("Keep the default \"en\"")
         );
-        await Assert.ThatAsync(async () => await store.Map<int, Needy>("m").GetAsync(2), IsRefused);
+        await Assert.ThatAsync(
+            async () => await store.Map<int, Needy>("m").GetAsync(2),
+            IsRefused.And.Message.Contains("[property: DefaultValue(\"en\")]")
+        );
+        Assert.That((await store.Map<int, FrenchFixed>("m").GetAsync(1))!.Language, Is.EqualTo("en"));
     }
 
     [Test]
     public async Task A_member_that_was_removed_from_a_list_blocks_no_update_once_it_is_declared()
     {
         ILoomStore store = SuiteStore.Open();
-        await store.Map<int, English[]>("m").PutAsync(1, [new(1)]);
+        await store.Map<int, English[]>("m").PutAsync(1, [new(1, "fr")]);
 
         await Assert.ThatAsync(
             () => store.Map<int, Account[]>("m").UpdateAsync(1, _ => [new(2)]),
@@ -281,7 +285,7 @@ internal sealed class ShapeTests
         await store.Map<int, Account>("m").PutAsync(1, new());
         await Assert.ThatAsync(
             async () => await store.Map<int, WithDay>("m").GetAsync(1),
-            IsRefused.And.Message.Contains("[DefaultValue]")
+            IsRefused.And.Message.Contains("DefaultValue(typeof(DateTime)")
         );
         Assert.That((await store.Map<int, WithFixedDay>("m").GetAsync(1))!.Day.Year, Is.EqualTo(2020));
     }

@@ -112,22 +112,20 @@ internal sealed class EntityTests
         Assert.That(Read<Limit>("""{"Least":1}"""), Is.EqualTo(new Limit(1)));
 
         Grown<string> grown = Read<Grown<string>>("""{"Name":"a","Kept":0}""");
-        Assert.That((grown.Title, grown.Stage, grown.Kept, grown.Level), Is.EqualTo(("A", OrderStatus.Paid, 0, 2)));
-        Assert.That(grown.Sizes, Is.EqualTo(new[] { 1, 2, 3, 4, 5 }));
-        Assert.That((grown.Tags.Count, grown.Label), Is.EqualTo((0, "one")));
+        Assert.That(
+            (grown.Title, grown.Stage, grown.Kept, grown.Level),
+            Is.EqualTo(("untitled", OrderStatus.Paid, 0, 2))
+        );
+        Assert.That(grown.Sizes, Is.EqualTo(new[] { 1, 2, 3 }));
+        Assert.That((grown.Tags.Count, $"{grown.Since:O}"), Is.EqualTo((0, "2020-01-01T00:00:00.0000000Z")));
     }
 
     [Test]
     [Needs(Need.OwnStore)]
-    public void A_default_that_only_the_body_of_a_constructor_knows_is_never_read_as_null()
+    public void The_body_of_a_constructor_gives_a_default_only_if_that_has_no_parameters()
     {
-        foreach (string older in (string[])["""{"Name":"a","Tags":[]}""", """{"Name":"a","Limit":1}"""])
-        {
-            Assert.That(
-                () => Read<InBody>(older),
-                Throws.TypeOf<JsonException>().With.Message.Contains("parameterless constructor")
-            );
-        }
+        InBody read = Read<InBody>("""{"Name":"a"}""");
+        Assert.That((read.Limit, read.Tags.Count), Is.EqualTo((0, 0)));
 
         MendedBody mended = Read<MendedBody>("""{"Name":"a"}""");
         Assert.That((mended.Limit, mended.Tags.Count), Is.EqualTo((5, 0)));
@@ -135,11 +133,14 @@ internal sealed class EntityTests
 
     [Test]
     [Needs(Need.OwnStore)]
-    public void Required_members_must_be_stored()
+    public void A_value_without_a_shape_is_refused_if_a_member_has_no_default_or_may_have_been_renamed()
     {
         Assert.That(() => Read<Signup>("{}"), Throws.TypeOf<JsonException>().With.Message.Contains("Email"));
         Assert.That(() => Read<Named>("{}"), Throws.TypeOf<JsonException>().With.Message.Contains("Name"));
-        Assert.That(() => Read<Limit>("{}"), Throws.TypeOf<JsonException>().With.Message.Contains("Least"));
+        Assert.That(
+            () => Read<Limit>("""{"Smallest":1}"""),
+            Throws.TypeOf<JsonException>().With.Message.Contains("Least")
+        );
         Assert.That(() => Read<NodaTime.Instant>("""{"Renamed":1}"""), Throws.TypeOf<JsonException>());
     }
 
@@ -310,6 +311,8 @@ internal sealed class EntityTests
         private readonly Func<string, string> format = text => text.ToUpperInvariant();
         private readonly List<object> events = [];
 
+        private Signup() => Email = null!;
+
         public Signup(string email)
         {
             Email = email.Contains('@', StringComparison.Ordinal)
@@ -343,32 +346,31 @@ internal sealed class EntityTests
 
     private readonly record struct Limit(int Least, int Most = 9)
     {
+        [DefaultValue(2)]
         public int Step { get; init; } = 2;
     }
 
     private abstract record Leveled(string Name)
     {
+        [DefaultValue(2)]
         public int Level { get; init; } = 2;
     }
 
     private sealed record Grown<T>(string Name, OrderStatus? Stage = OrderStatus.Paid) : Leveled(Name)
     {
+        [DefaultValue("untitled")]
         public string Title { get; init; } = Name.ToUpperInvariant();
 
-        public int Kept { get; init; } = 5;
+        [DefaultValue(5)]
+        public int Kept { get; init; }
 
-        public int[] Sizes { get; } = [1, 2, 3, 4, 5];
+        [DefaultValue(new[] { 1, 2, 3 })]
+        public int[] Sizes { get; } = [];
 
         public List<T> Tags { get; } = [];
 
-        public string Label { get; } =
-            Name.Length switch
-            {
-                0 => "none",
-                1 => "one",
-                2 => "two",
-                _ => $"{Name.Length}",
-            };
+        [DefaultValue(typeof(DateTime), "2020-01-01T00:00:00Z")]
+        public DateTime Since { get; init; }
     }
 
     private sealed class InBody

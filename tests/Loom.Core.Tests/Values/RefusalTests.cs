@@ -179,7 +179,7 @@ public sealed partial class RefusalTests
     [Needs(Need.OwnStore)]
     public void A_lazy_value_that_a_read_does_not_make()
     {
-        RequireRefusal(new LazyInBody(2), "LazyInBody", "parameterless constructor");
+        RequireRefusal(new LazyInBody(2), "LazyInBody.Twice", "parameterless constructor");
         Assert.That(Copy(new LazyMended(2)).Twice, Is.EqualTo(4));
     }
 

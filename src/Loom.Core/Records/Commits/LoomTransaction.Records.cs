@@ -125,9 +125,8 @@ public sealed partial class LoomTransaction
 
     /// <summary>Stores a record of a map, with its index entries, when the transaction commits.</summary>
     /// <remarks>
-    /// The store checks unique indexes at the commit, so two records can swap a value. If your function has read the
-    /// record, the put is an update: it keeps the time to live, and the JSON properties that your type does not know.
-    /// Otherwise it replaces all of that.
+    /// The store checks unique indexes at the commit, so two records can swap a value. The put keeps the JSON properties
+    /// that your type does not know. If your function has read the record, it also keeps the time to live.
     /// </remarks>
     /// <param name="map">The map.</param>
     /// <param name="key">The key of the record.</param>
@@ -302,7 +301,12 @@ public sealed partial class LoomTransaction
         LeaseId? lease
     )
     {
-        if (map.Version != 1 || next.Basis == 0 || Reads.RecallUnwritten(KeyRange.Single(key)) is not { } old)
+        if (
+            map.Version != 1
+            || next.Basis == 0
+            || map.Shape.SeenIn(Reads.Store) is not { } seen
+            || Reads.RecallUnwritten(KeyRange.Single(key)) is not { } old
+        )
         {
             return false;
         }
@@ -310,12 +314,12 @@ public sealed partial class LoomTransaction
         try
         {
             NoteWrite(map.Indexes);
-            Add(map.WriteOf(id, next, lease, old));
+            Add(map.WriteOf(id, next, lease, old, seen.Unknown));
             return true;
         }
         catch (LoomException)
         {
-            // The planned write meets the same error, and makes the whole commit fail with it.
+            // The planned write tries again with the newest shape, and makes the whole commit fail if it meets the same error.
             return false;
         }
     }
@@ -334,8 +338,8 @@ public sealed partial class LoomTransaction
     /// <summary>Puts a record that is serialized already, or deletes it if <paramref name="next"/> is null.</summary>
     internal void Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, LeaseId? lease)
     {
-        // The write needs no read if it is no update, and the run already knows that the map has no versioned records.
-        if (map.Version == 1 && next is not { Basis: not 0 } && WasAbsent(map.VersionKey))
+        // The write needs no read if it is no update, and the run has already read a version key that allows that.
+        if (map.Version == 1 && next is not { Basis: not 0 } && IsKnownToBeBlind(map))
         {
             NoteWrite(map.Indexes);
             Add(map.WriteOf(id, next, lease));
@@ -346,11 +350,19 @@ public sealed partial class LoomTransaction
         }
     }
 
-    private bool WasAbsent(byte[] key)
+    private bool IsKnownToBeBlind<TKey, TValue>(MapLayout<TKey, TValue> map)
     {
+        if (map.Shape.SeenIn(Reads.Store) is not { AllowsBlindPut: true } seen)
+        {
+            return false;
+        }
+
+        KeyRange key = KeyRange.Single(map.VersionKey);
         lock (Reads.Gate)
         {
-            return Reads.Set.RevisionOf(KeyRange.Single(key)) == 0;
+            return seen.Key.Text is null
+                ? Reads.Set.RevisionOf(key) == 0
+                : Reads.Set.Recall(key) is [{ } pair] && VersionKey.Of(pair) == seen.Key;
         }
     }
 

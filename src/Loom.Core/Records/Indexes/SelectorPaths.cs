@@ -39,7 +39,7 @@ internal sealed class SelectorPaths
         }
 
         JsonTypeInfo held = StateMembers.ContractOf(member);
-        bool hasDefault = MemberDefaults.TryFind(contract, member, held, out JsonElement? value);
+        bool hasDefault = IndexedDefaults.TryFind(contract, member, out JsonElement? value);
         IndexTerm term = new(hasDefault ? TermKind.Member : TermKind.RequiredMember, owner.Term)
         {
             Name = member.Name,

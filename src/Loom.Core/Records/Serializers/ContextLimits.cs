@@ -10,10 +10,11 @@ namespace Loom.Core.Records;
 /// <summary>Refuses the types whose stored records a <c>JsonSerializerContext</c> would read wrongly.</summary>
 /// <remarks>
 /// <para>The round-trip test of a value cannot find these faults, because the record in question was written by another
-/// version or another process. There are two:</para>
+/// version or another process. There are three:</para>
 /// <list type="bullet">
 /// <item>The context's code sets each <c>init</c> property, also one that the JSON lacks. So an older record would get
 /// 0 or null in place of the property's default (findings/json-context-init-default.sh).</item>
+/// <item>It also passes 0 or null for a constructor parameter whose default is only in a <c>[DefaultValue]</c>.</item>
 /// <item>The context skips a private setter. So a stored 100 would be read as 0, which an update would then write
 /// back.</item>
 /// </list>
@@ -43,6 +44,16 @@ internal static class ContextLimits
             );
         }
 
+        if (type.Properties.FirstOrDefault(member => LosesDeclaredDefault(member, type)) is { } declared)
+        {
+            throw ValueErrors.Refuse(
+                $"A JsonSerializerContext ignores the [DefaultValue] of {type.Type.Name}.{JsonFaults.NameOf(declared)} in a record that lacks this property",
+                declared.AssociatedParameter is { IsMemberInitializer: true } && !type.Type.IsValueType
+                    ? "Replace its init with set, and do not mark it as required."
+                    : "Make it a constructor parameter with that default. In a class, it may also be a property with set that is no parameter."
+            );
+        }
+
         if (type.Properties.FirstOrDefault(member => HasSkippedSetter(member, type)) is { } skipped)
         {
             throw ValueErrors.Refuse(
@@ -68,6 +79,16 @@ internal static class ContextLimits
         }
     }
 
+    /// <summary>Returns whether a member has a <c>[DefaultValue]</c> that Loom cannot set in this context, because it has no setter to call.</summary>
+    private static bool LosesDeclaredDefault(JsonPropertyInfo member, JsonTypeInfo owner)
+    {
+        object? zero = TypeFacts.ZeroOf(member.PropertyType);
+        return member is { IsRequired: false, Get: not null }
+            && (member.AssociatedParameter is not null || owner.Type.IsValueType)
+            && ContextState.TryFindDeclared(member, out object? declared)
+            && !Equals(declared ?? zero, member.AssociatedParameter?.DefaultValue ?? zero);
+    }
+
     private static bool HasSkippedSetter(JsonPropertyInfo member, JsonTypeInfo owner) =>
         member.Get is not null
         && !owner.Type.IsAbstract
@@ -84,7 +105,10 @@ internal static class ContextLimits
     [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "The getter boxes this struct, so it exists.")]
     private static bool LosesDefault(JsonPropertyInfo member, JsonTypeInfo owner)
     {
-        if (member is not { AssociatedParameter.IsMemberInitializer: true, IsRequired: false, Get: { } get })
+        if (
+            member is not { AssociatedParameter.IsMemberInitializer: true, IsRequired: false, Get: { } get }
+            || StateMembers.IsMandatory(member)
+        )
         {
             return false;
         }

@@ -16,15 +16,13 @@ internal static class JsonDefaults
 {
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Extended = [];
 
-    // Without fields, a tuple would be stored as {} and its contents lost. Without required parameters, a record of
-    // another type would be read as an empty one, and an update would write that over it.
+    // Without fields, a tuple would be stored as {} and its contents lost.
     public static JsonSerializerOptions Options =>
         field ??= new()
         {
             // Stores Zoë as it is, so that grep finds it. A record is data, and is never placed into HTML unescaped.
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
             IncludeFields = true,
-            RespectRequiredConstructorParameters = true,
             Converters = { new EnumNames() },
             TypeInfoResolver = new StateResolver([]),
         };
@@ -47,7 +45,6 @@ internal static class JsonDefaults
         {
             Encoder = own.Encoder ?? Options.Encoder,
             IncludeFields = true,
-            RespectRequiredConstructorParameters = true,
             PropertyNamingPolicy = HasWebDefaults(own) ? null : own.PropertyNamingPolicy,
             Converters = { new EnumNames() },
             TypeInfoResolver = new StateResolver(((DefaultJsonTypeInfoResolver)own.TypeInfoResolver!).Modifiers),

@@ -1,7 +1,11 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Core.Shapes;
 using Loom.Core.Values;
 
 namespace Loom.Core.Records;
@@ -15,7 +19,7 @@ namespace Loom.Core.Records;
 /// <param name="isDerived">Whether a type discriminator has chosen this type. The discriminator then counts as a known
 /// member too.</param>
 /// <param name="tag">The name of the discriminator.</param>
-internal sealed class JsonMemberNames(JsonTypeInfo type, string? tag, bool isDerived = false)
+internal sealed partial class JsonMemberNames(JsonTypeInfo type, string? tag, bool isDerived = false)
 {
     private static readonly ConditionalWeakTable<JsonTypeInfo, JsonMemberNames> All = [];
 
@@ -23,6 +27,7 @@ internal sealed class JsonMemberNames(JsonTypeInfo type, string? tag, bool isDer
         type.Kind == JsonTypeInfoKind.Object && type.Properties.Any(member => member.IsExtensionData);
 
     private readonly string[] removed = LoomRemovedAttribute.NamesOf(type.Type);
+    private readonly string[] erased = LoomRemovedAttribute.ErasedBy(type.Type);
 
     public JsonTypeInfo Type => type;
 
@@ -35,13 +40,25 @@ internal sealed class JsonMemberNames(JsonTypeInfo type, string? tag, bool isDer
     /// </summary>
     public JsonMemberNames? Element => field ??= type.ElementType is { } element ? Inner(element) : null;
 
+    /// <summary>The members whose change of type needs a check of their values, by their stored names.</summary>
+    public Dictionary<string, ChangedType> Changes =>
+        field ??= (
+            from member in type.Properties
+            let change = member.Get is null ? null : ChangedType.Of(member)
+            where change is not null
+            select (member.Name, change)
+        ).ToDictionary();
+
+    /// <summary>The checks for a record of this type.</summary>
+    public TypeMarks Marks => field ??= new(this);
+
     // This is built at its first use, because a type may hold itself. A member with [JsonIgnore] has no accessors.
     private Dictionary<string, Member> Members =>
         field ??= type
             .Properties.Where(one => !one.IsExtensionData && (one.Get is not null || one.Set is not null))
             .ToDictionary(
                 one => one.Name,
-                one => new Member(one.Name, IsNested(one, type) ? Inner(one.PropertyType) : null),
+                one => new Member(one.Name, IsNested(one, type) ? Inner(one.PropertyType) : null, one),
                 type.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal
             );
 
@@ -53,7 +70,8 @@ internal sealed class JsonMemberNames(JsonTypeInfo type, string? tag, bool isDer
                 : [];
 
     private Dictionary<string, JsonMemberNames> Derived =>
-        field ??= type.PolymorphismOptions!.DerivedTypes.Where(one => one.TypeDiscriminator is not null)
+        field ??= (isDerived ? [] : type.PolymorphismOptions?.DerivedTypes ?? [])
+            .Where(one => one.TypeDiscriminator is not null)
             .ToDictionary(
                 one => one.TypeDiscriminator!.ToString()!,
                 one => new JsonMemberNames(type.Options.GetTypeInfo(one.DerivedType), tag, isDerived: true)
@@ -119,58 +137,55 @@ internal sealed class JsonMemberNames(JsonTypeInfo type, string? tag, bool isDer
             return known;
         }
 
-        return takesAll ? new Member(name, null) : null;
+        return takesAll && !TypeMarks.IsMark(name) ? new Member(name, null) : null;
     }
 
     /// <summary>Returns whether the type declares that it no longer needs a stored member.</summary>
     public bool HasRemoved(string name) => removed.Contains(name);
 
-    /// <summary>
-    /// Returns the name of a member that the type skips, at any depth, or null if it reads the whole value.
-    /// </summary>
-    /// <param name="stored">The stored value.</param>
-    /// <param name="countsRemoved">Whether to return a member that is declared as removed too.</param>
-    public string? FirstUnknown(JsonElement stored, bool countsRemoved = false)
+    /// <summary>Returns whether the type declares that each write drops a stored member.</summary>
+    public bool Erases(string name) => erased.Contains(name);
+
+    /// <summary>Returns whether a member of a stored object says that the object has a derived type which this process lacks.</summary>
+    /// <param name="member">The name of the member.</param>
+    /// <param name="value">Its value.</param>
+    public bool LacksDerivedType(string member, string value)
     {
-        if (stored.ValueKind != JsonValueKind.Object)
+        if (
+            member != (tag ?? ShapeForms.UsualDiscriminator)
+            || type.PolymorphismOptions?.IgnoreUnrecognizedTypeDiscriminators == true
+        )
         {
-            return stored.ValueKind == JsonValueKind.Array && Element is { } element
-                ? element.FirstUnknownInList(stored, countsRemoved)
-                : null;
+            return false;
         }
 
-        JsonMemberNames reader = ReaderOf(stored);
-        int place = 0;
-        foreach (JsonProperty member in stored.EnumerateObject())
-        {
-            Member? known = reader.Find(member, place++);
-            string? unknown = known is null
-                ? member.Name
-                : known.Value.Inner?.FirstUnknown(member.Value, countsRemoved);
-            if (unknown is not null && (countsRemoved || known is not null || !reader.HasRemoved(unknown)))
-            {
-                return unknown;
-            }
-        }
-
-        return null;
+        // A derived class may be asked for directly. Its base class then has its name.
+        return !isDerived && Find(member) is null && !HasNameInBaseType(value);
     }
 
-    /// <summary>
-    /// Returns the type's member for a property of stored JSON, or null if the type does not know it. It first tries
-    /// the member at the same position. Stored objects usually have the type's order, and their names then need not be
-    /// allocated as strings.
-    /// </summary>
-    private Member? Find(JsonProperty stored, int place) =>
-        place < InOrder.Length && stored.NameEquals(InOrder[place].Name) ? InOrder[place].Member : Find(stored.Name);
+    [UnconditionalSuppressMessage(
+        "Trimming",
+        "IL2075",
+        Justification = "An interface with derived types is in use, and so is kept."
+    )]
+    private bool HasNameInBaseType(string name)
+    {
+        List<Type> bases = [.. type.Type.GetInterfaces()];
+        for (Type? next = type.Type.BaseType; next is not null; next = next.BaseType)
+        {
+            bases.Add(next);
+        }
 
-    private string? FirstUnknownInList(JsonElement list, bool countsRemoved) =>
-        list.EnumerateArray().Select(one => FirstUnknown(one, countsRemoved)).FirstOrDefault(name => name is not null);
+        return bases
+            .SelectMany(one => one.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false))
+            .Any(one => one.DerivedType == type.Type && one.TypeDiscriminator?.ToString() == name);
+    }
 
     private JsonMemberNames? Inner(Type inner) => Of(type.Options.GetTypeInfo(inner));
 
     /// <summary>A JSON member that a type knows, and so reads when it is deserialized.</summary>
     /// <param name="Name">The name as the type writes it. The stored name may differ in case.</param>
     /// <param name="Inner">The known members of its value, or null if that value has no members.</param>
-    internal readonly record struct Member(string Name, JsonMemberNames? Inner);
+    /// <param name="Source">The property that reads it, or null if it is an entry of a dictionary or the like.</param>
+    internal readonly record struct Member(string Name, JsonMemberNames? Inner, JsonPropertyInfo? Source = null);
 }

@@ -6,21 +6,37 @@ using Loom.Core.Values;
 namespace Loom.Core.Records;
 
 /// <summary>
-/// The serializer for JSON. It refuses a value that would not come back, and keeps unknown members in an update.
+/// The serializer for JSON. It refuses a value that would not come back, and keeps unknown members in a write.
 /// </summary>
 internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsItself, IHasShape
 {
     private readonly JsonTypeInfo<T> type;
 
+    // Both are null if the values have no members.
+    private readonly JsonMemberNames? names;
+    private readonly TypeMarks? marks;
+
+    /// <summary>Whether each read must look for a renamed member, because no shape of a map would notice it.</summary>
+    private readonly bool looksForRenames;
+
     /// <param name="type">The metadata of the values.</param>
     /// <param name="isPlain">Returns true for a value that need not be read back to test it. If it is null, all values
     /// are read back.</param>
     public JsonValues(JsonTypeInfo<T> type, Func<object, bool>? isPlain = null)
+        : this(type, new JsonFormat(type, type, isPlain), hasShape: false)
     {
         // Check now, and not at the first write, because a process that only reads would get wrong values too.
         ContextLimits.Require(type, []);
+    }
+
+    private JsonValues(JsonTypeInfo<T> type, ValueFormat format, bool hasShape)
+    {
         this.type = type;
-        Format = new JsonFormat(type, type, isPlain);
+        Format = format;
+        names = JsonMemberNames.Of(type);
+        marks = names?.Marks;
+        looksForRenames =
+            !hasShape && names?.AllTypes().Any(one => one.Type.Properties.Any(StateMembers.IsMandatory)) == true;
     }
 
     public ValueFormat Format { get; }
@@ -30,8 +46,21 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
 
     public ValueShape Shape => JsonShapes.Of(type);
 
-    public byte[] Serialize(T value) =>
-        value is null ? JsonSerializer.SerializeToUtf8Bytes(value, type) : Format.WriteTested(value);
+    /// <summary>The same serializer for a map that checks its shape.</summary>
+    public JsonValues<T> WithShape => field ??= looksForRenames ? new(type, Format, hasShape: true) : this;
+
+    private JsonTypeInfo<T> Strict => field ??= StrictJson.Of(type);
+
+    public byte[] Serialize(T value)
+    {
+        if (value is null)
+        {
+            return JsonSerializer.SerializeToUtf8Bytes(value, type);
+        }
+
+        byte[] json = Format.WriteTested(value);
+        return marks is null ? json : marks.AfterWrite(json);
+    }
 
     /// <summary>Serializes a value that a reader will ask for by its real type, and tests it as that type.</summary>
     public byte[] SerializeAsItsType(object value) =>
@@ -39,19 +68,25 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
 
     public T Deserialize(ReadOnlyMemory<byte> bytes)
     {
+        ReadOnlyMemory<byte> json = marks is null ? bytes : marks.BeforeRead(bytes);
         try
         {
-            return JsonSerializer.Deserialize(bytes.Span, type) ?? throw new JsonException("The value is null.");
+            return Read(json, looksForRenames ? Strict : type);
         }
-        catch
+        catch (JsonException) when (looksForRenames)
         {
-            ReadMembers.Clear();
-            throw;
+            // A value that lacks a member is only older than that member, unless it has another one in its place.
+            if (FirstUnknown(json) is not null)
+            {
+                throw;
+            }
+
+            return Read(json, type);
         }
     }
 
-    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next) =>
-        JsonMemberNames.Of(type) is { } known ? JsonMerge.Keep(known, key, stored, next) : next;
+    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next, UnknownMembers unknown) =>
+        names is null ? next : JsonMerge.Keep(names, key, stored, next, unknown);
 
     /// <summary>
     /// Returns the name of a member that <see cref="Deserialize"/> skips in this value, or null if it reads the whole
@@ -59,12 +94,25 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
     /// </summary>
     public string? FirstUnknown(ReadOnlyMemory<byte> stored)
     {
-        if (JsonMemberNames.Of(type) is not { } known)
+        if (names?.MayHaveUnknown(stored.Span) != true)
         {
             return null;
         }
 
-        using JsonDocument value = JsonDocument.Parse(stored, new() { MaxDepth = type.Options.MaxDepth });
-        return known.FirstUnknown(value.RootElement);
+        using JsonDocument value = JsonDocument.Parse(stored, names.Parsing);
+        return names.FirstUnknown(value.RootElement);
+    }
+
+    private static T Read(ReadOnlyMemory<byte> json, JsonTypeInfo<T> contract)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(json.Span, contract) ?? throw new JsonException("The value is null.");
+        }
+        catch
+        {
+            ReadMembers.Clear();
+            throw;
+        }
     }
 }

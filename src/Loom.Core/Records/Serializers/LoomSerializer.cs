@@ -9,8 +9,8 @@ namespace Loom;
 /// <summary>The serializers that come with Loom. A <see cref="LoomMap{TKey, TValue}"/> takes one of them.</summary>
 /// <remarks>
 /// What is put is what comes back: they refuse a value whose fields would differ after a read. The
-/// <see cref="NotSupportedException"/> names the member, and nothing is applied. In an update, JSON keeps the stored
-/// members that the type does not know. MessagePack refuses such an update (OutdatedMap).
+/// <see cref="NotSupportedException"/> names the member, and nothing is applied. In a write of a map, JSON keeps the stored
+/// members that the type does not know. MessagePack refuses such a write (OutdatedMap).
 /// </remarks>
 public static class LoomSerializer
 {

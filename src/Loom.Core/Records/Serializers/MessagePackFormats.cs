@@ -129,6 +129,7 @@ internal sealed class MessagePackFormats : IFormatterResolver
         private readonly MemberInfo[] members;
         private readonly HashSet<object> keys;
         private readonly string[] removed = LoomRemovedAttribute.NamesOf(typeof(T));
+        private readonly string[] erased = LoomRemovedAttribute.ErasedBy(typeof(T));
 
         /// <summary>
         /// The constructor parameters that have a default value, each with its key, which is a name or a number.
@@ -161,7 +162,7 @@ internal sealed class MessagePackFormats : IFormatterResolver
         {
             if ((options == Strict || options == StrictUnlessRemoved) && !reader.IsNil)
             {
-                RequireKnown(reader.CreatePeekReader(), options == Strict ? [] : removed);
+                RequireKnown(reader.CreatePeekReader(), options == Strict ? erased : removed);
             }
 
             if (defaults.Length == 0 || reader.IsNil || Complete(reader.CreatePeekReader(), options) is not { } whole)

@@ -36,10 +36,20 @@ internal sealed class MessagePackValues<T>(
     public T Deserialize(ReadOnlyMemory<byte> bytes) =>
         MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");
 
-    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next) =>
-        FirstUnknown(key, stored, strict) is { } member
-            ? throw TypedErrors.CannotKeep(key, member, "MessagePack")
-            : next;
+    public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next, UnknownMembers unknown)
+    {
+        try
+        {
+            return !stored.IsEmpty && FirstUnknown(key, stored, strict) is { } member
+                ? throw TypedErrors.CannotKeep(key, member, "MessagePack")
+                : next;
+        }
+        catch (LoomException garbage) when (garbage.Code == LoomErrorCode.UnreadableRecord)
+        {
+            // The error for such a record advises a put.
+            return next;
+        }
+    }
 
     public string? FirstUnknown(ReadOnlyMemory<byte> stored) => FirstUnknown("", stored, strictUnlessRemoved);
 

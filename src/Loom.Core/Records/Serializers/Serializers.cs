@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Shapes;
 
 namespace Loom.Core.Records;
 
@@ -66,18 +67,23 @@ internal static class Serializers
         this ILoomSerializer<T> serializer,
         string key,
         ReadOnlyMemory<byte> stored,
-        byte[] next
-    ) => serializer is IKeepsUnknown own ? own.Keep(key, stored, next) : next;
+        byte[] next,
+        UnknownMembers? unknown = null
+    ) => serializer is IKeepsUnknown own ? own.Keep(key, stored, next, unknown ?? UnknownMembers.NotListed) : next;
 }
 
 /// <summary>A serializer that can tell which members of a stored value its type does not know.</summary>
 internal interface IKeepsUnknown
 {
     /// <summary>
-    /// Returns the bytes that an update stores: those of the new value, with the unknown members of the stored one.
+    /// Returns the bytes that a write stores: those of the new value, with the unknown members of the stored one.
     /// </summary>
+    /// <param name="key">The key, for an error.</param>
+    /// <param name="stored">The stored value, or no bytes if there is none.</param>
+    /// <param name="next">The new value.</param>
+    /// <param name="unknown">What the map's shape says about the unknown members.</param>
     /// <exception cref="LoomException">OutdatedMap: a member cannot be kept.</exception>
-    byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next);
+    byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next, UnknownMembers unknown);
 
     /// <summary>Returns a member of a readable value that the type neither has nor declares as removed, or else null.</summary>
     string? FirstUnknown(ReadOnlyMemory<byte> stored);

@@ -111,12 +111,12 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         await using FileStream file = File.OpenRead(path);
         MapShape? exported = null;
         (long total, bool hasVersions) = Check(file, path, shape => exported = shape);
-        await ShapeImport.RunAsync(map, exported);
+        bool mayHaveOtherMembers = await ShapeImport.RunAsync(map, exported);
         try
         {
-            if (hasVersions)
+            if (hasVersions || mayHaveOtherMembers)
             {
-                await MarkVersionsAsync();
+                await RequireReadsAsync();
             }
 
             foreach (List<ExportedRecord> batch in Batches(ExportFile.Read(file, path)))
@@ -139,16 +139,16 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
     }
 
     /// <summary>
-    /// Creates the key that marks the map as having records of later versions. Without it, an application that knows
-    /// only version 1 would overwrite newer records without reading them.
+    /// Makes each later write of the map read its old record. Otherwise a running application would overwrite records of a later
+    /// version, and drop the members that its class does not know.
     /// </summary>
-    private Task<TransactionResult> MarkVersionsAsync() =>
+    private Task<TransactionResult> RequireReadsAsync() =>
         map.Session.Client.WriteAsync(store =>
             store.TransactAsync(
                 new Transaction(
-                    [Conditions.Missing(map.Keys.Version)],
-                    [new PutOperation(map.Keys.Version, default)],
-                    []
+                    [new VersionKey("").IsUnchanged(map.Keys.Version)],
+                    [],
+                    [VersionKey.RequireReads(map.Keys.Version)]
                 ),
                 null,
                 map.Token
