@@ -286,6 +286,22 @@ internal sealed partial class RecordsSampleTests
     }
 
     [Test]
+    public async Task An_old_server_reads_a_whole_price_and_fails_at_a_fraction()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, OldProduct> oldServer = store.Map<int, OldProduct>("products");
+        await oldServer.PutAsync(1, new(3));
+        await store.Map<int, NewProduct>("products").PutAsync(2, new(2.5m));
+        await store.Map<int, NewProduct>("products").PutAsync(3, new(3m));
+
+        Assert.That(await oldServer.GetAsync(3), Is.EqualTo(new OldProduct(3)));
+        await Assert.ThatAsync(
+            async () => await oldServer.GetAsync(2),
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord)
+        );
+    }
+
+    [Test]
     public async Task A_new_version_converts_old_records()
     {
         ILoomStore store = SuiteStore.Open();
@@ -382,6 +398,13 @@ internal sealed partial class RecordsSampleTests
     public sealed record Item(string Name, int Count);
 
     public sealed record Order(string Customer, decimal Total, string? Invoice = null);
+
+    // end
+
+    // sample: former-type
+    public sealed record OldProduct(int Price);
+
+    public sealed record NewProduct([property: LoomFormerType(typeof(int))] decimal Price);
 
     // end
 
