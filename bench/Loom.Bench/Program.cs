@@ -39,6 +39,10 @@ internal static class Program
                 return await BankNode.RunAsync(rest);
             case ["dotnext-node", .. var rest]:
                 return await StockNode.RunAsync(rest);
+            case [Micro.BulkUpdate.Role, string directory, string call, string records, string indexes]:
+                return await Micro.BulkUpdate.RunNodeAsync(directory, call, Numbers(records)[0], Numbers(indexes)[0]);
+            case ["micro", "update", .. var rest]:
+                return await Micro.BulkUpdate.RunAsync(rest is [string count] ? Numbers(count)[0] : 1_000_000);
             case ["micro", "growth"]:
                 return await Micro.GrowingCosts.RunAsync();
             case ["micro", .. var rest]:

@@ -333,6 +333,9 @@ internal sealed partial class TransactionReads(ILoomStore store, CancellationTok
         return TransactionErrors.NeedsEarlierCommit();
     }
 
+    /// <summary>Makes the commit fail if a key has changed that an unprotected read has returned.</summary>
+    public void Protect(KeyValue read) => Protect(KeyRange.Single(read.Key), [read], count: 1, remembers: false);
+
     /// <summary>Adds a condition on the state that the earlier transactions of the commit group will leave.</summary>
     public void Expect(Compare condition)
     {

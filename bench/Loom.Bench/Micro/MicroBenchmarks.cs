@@ -10,6 +10,7 @@ namespace Loom.Bench.Micro;
 /// <summary>
 /// <c>micro</c>: all micros; <c>micro FILTER</c>: those whose name matches, for example <c>micro *LocalGet*</c>;
 /// <c>micro typed-growth</c>: typed calls in a small and in a large setting;
+/// <c>micro update [RECORDS]</c>: an update of all records of a map, against their load;
 /// <c>micro memory [KEYS]</c>: resident memory of an index and a record store;
 /// <c>micro entries [KEYS]</c>: the largest single entries.
 /// They run inside this process: the settings of the published node are this process's settings, and no project is

@@ -30,6 +30,9 @@ internal sealed record ClusterReport
     /// <summary>The indexes that need attention, on the replica of the asked member.</summary>
     public IReadOnlyList<IndexReport> Indexes { get; set; } = [];
 
+    /// <summary>The updates of many records that have stopped halfway, on the replica of the asked member.</summary>
+    public IReadOnlyList<UpdateReport> Updates { get; set; } = [];
+
     /// <summary>The key prefix that holds most of the data. It is null unless the data is near its quota.</summary>
     public Records.PrefixReport? LargestPrefix { get; set; }
 

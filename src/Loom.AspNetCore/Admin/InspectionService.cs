@@ -116,6 +116,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             AskedMember = status.Configuration.Find(status.Raft.MemberId)?.Name ?? "",
             IsOfObserver = status.Raft.IsObserver,
             Indexes = indexes,
+            Updates = await UpdateSurvey.StoppedAsync(store, store.Time.GetUtcNow(), stop),
             NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
             Queues = await QueueSurvey.OfAllAsync(store, stop),
             Subscriptions = store.Subscriptions(),

@@ -47,7 +47,7 @@ internal sealed class DashboardMaps(ILoomReplica store)
         };
     }
 
-    /// <summary>Describes the map <c>name</c>, with its shape.</summary>
+    /// <summary>Describes the map <c>name</c>, with its shape and its named updates.</summary>
     public async Task<JsonObject> ReadAsync(DashboardCall call)
     {
         byte[] name = call.Bytes("name");
@@ -64,6 +64,10 @@ internal sealed class DashboardMaps(ILoomReplica store)
         JsonObject row = Row(state, await SubscriptionsAsync(call));
         row["shape"] = DashboardCall.List(shape.Take(MaxShapeRows).Select(Row));
         row["more"] = shape.Length > MaxShapeRows;
+        List<StoredUpdate> updates = await DashboardLists.MayReadAsync(call, map.Updates)
+            ? await UpdateSurvey.ReadAsync(call.Store, map, ReadConsistency.Local, call.Token)
+            : [];
+        row["updates"] = DashboardCall.List(updates.Select(update => Row(update, store.Time.GetUtcNow())));
         return row;
     }
 
@@ -84,6 +88,18 @@ internal sealed class DashboardMaps(ILoomReplica store)
             ["part"] = row.Part,
             ["member"] = row.Member,
             ["type"] = row.Type,
+        };
+
+    private static JsonObject Row(StoredUpdate update, DateTimeOffset now) =>
+        new()
+        {
+            ["name"] = update.Name,
+            ["state"] = update.Describe(now),
+            ["checked"] = update.State.Checked,
+            ["total"] = update.State.Total,
+            ["changed"] = update.State.Changed,
+            ["savedAt"] = update.State.SavedAt.ToUnixTimeMilliseconds(),
+            ["error"] = update.State.Error,
         };
 
     private static JsonObject Row(SubscriptionReport report) =>

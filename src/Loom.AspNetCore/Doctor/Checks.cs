@@ -550,6 +550,13 @@ internal static class Checks
         "Start the application that has the subscription. If it is no longer needed, delete it: loom del loom/subscriptions/MAP/NAME/. --prefix"
     );
 
+    public static readonly Check UpdateStopped = Add(
+        "update-stopped",
+        "An update of many records has stopped halfway",
+        "A call of UpdateInStepsAsync with a name has failed, or has stored no step for five minutes. So some records of its map are changed, and others are not.",
+        "Read its error with loom map updates MAP, correct the cause, and restart the application. The update then goes on where it has stopped. If no release has this update any more, forget it: loom del MAP/.updates/NAME"
+    );
+
     public static IReadOnlyList<Check> All => Known;
 
     public static Check? Find(string code) =>

@@ -48,6 +48,7 @@ internal static class Diagnosis
             .. ReadLeaseRules.Of(cluster),
             .. SamenessRules.Of(cluster),
             .. IndexRules.Of(facts),
+            .. facts.Updates.Select(UpdateRules.Of),
             .. cluster.Examined.SelectMany(LimitRules.Of),
             .. cluster.Examined.SelectMany(SecurityRules.Of),
             .. facts.Queues.SelectMany(QueueRules.Of),

@@ -42,7 +42,7 @@ internal static class ErrorTable
             LoomErrorCode.RequestTooLarge,
             "request too large",
             "A request holds at most 1.5 MiB by default, so that one write cannot hold up all others. The index entries of one record take at most 4 MiB, and each has a copy of its key.",
-            "Split the value or the transaction, store many records with LoadAsync, or index fewer values. For larger requests, raise --max-request-bytes (LoomOptions.MaxRequestBytes) on every member."
+            "Split the value or the transaction, store many records with LoadAsync, change many with UpdateInStepsAsync, or index fewer values. For larger requests, raise --max-request-bytes (LoomOptions.MaxRequestBytes) on every member."
         ),
         new(
             LoomErrorCode.NoQuorum,
@@ -96,7 +96,7 @@ internal static class ErrorTable
             LoomErrorCode.TooManyOperations,
             "too many operations",
             "A transaction has more than 50,000 operations, or its function has read more than 10,000 separate keys. Through etcd's API, it holds 128 operations by default.",
-            "Split the transaction. For etcd's API, you can also raise --max-txn-ops (LoomOptions.MaxTransactionOperations) on every member."
+            "Split the transaction, or change many records with UpdateInStepsAsync. For etcd's API, you can also raise --max-txn-ops (LoomOptions.MaxTransactionOperations) on every member."
         ),
         new(
             LoomErrorCode.DuplicateKey,
@@ -168,7 +168,7 @@ internal static class ErrorTable
             LoomErrorCode.RequestTooExpensive,
             "too much work",
             "All writes wait while one is applied, so its work has a budget. By default that is enough to change about 200,000 short keys, index entries included, to check 2,000,000, or to read 64 MiB of values. A read may go through the store about three times, and its response must fit into the server's memory.",
-            "Use smaller ranges or fewer writes. To delete any number of keys or records, though not atomically, call DeleteInStepsAsync or run loom del."
+            "Use smaller ranges or fewer writes. To delete any number of keys or records, though not atomically, call DeleteInStepsAsync or run loom del. To change any number of records, call UpdateInStepsAsync."
         ),
         new(
             LoomErrorCode.ResponseTooLarge,

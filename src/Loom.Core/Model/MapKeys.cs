@@ -22,6 +22,7 @@ internal enum MapPart
 /// <code>
 /// NAME/r/ID                  a record; ID is its key as text
 /// NAME/.version              says whether a write must read the old record first
+/// NAME/.updates/UPDATE       how far the call of UpdateInStepsAsync with this name has come
 /// NAME/~fill/SLOT/ID         a fill key, which only the store writes; its value is empty
 /// NAME/i/INDEX/VALUE 00 ID   the position of an entry; INDEX is IndexDefinition.Id
 /// </code>
@@ -44,6 +45,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     private static ReadOnlySpan<byte> FillMark => "/~fill/"u8;
 
+    private static ReadOnlySpan<byte> UpdatesMark => "/.updates/"u8;
+
     public MapKeys(string name)
         : this(Bytes.Strict.GetBytes(name)) { }
 
@@ -57,6 +60,13 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     public KeyRange Whole => KeyRange.Prefix(Join("/"u8));
 
     public byte[] Version => Join("/.version"u8);
+
+    /// <summary>The states of all updates with a name.</summary>
+    public KeyRange Updates => KeyRange.Prefix(Join(UpdatesMark));
+
+    /// <summary>Returns whether a key has the form of the state of an update with a name.</summary>
+    public static bool IsUpdate(ReadOnlySpan<byte> key) =>
+        key[..(key.LastIndexOf((byte)'/') + 1)].EndsWith(UpdatesMark) && PartOf(key, out _) == MapPart.None;
 
     /// <summary>
     /// Returns the role that a key would have in a map, by its shape alone. No map's name has a part r, i or ~fill,
@@ -178,6 +188,9 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     }
 
     public byte[] Record(ReadOnlySpan<byte> id) => Join(RecordsMark, id);
+
+    /// <summary>Returns the key that holds the state of the update with this name.</summary>
+    public byte[] Update(string update) => Join(UpdatesMark, Utf8(update));
 
     /// <summary>Returns the id in the key of a record.</summary>
     public ReadOnlyMemory<byte> IdOf(ReadOnlyMemory<byte> record) => record[(name.Length + RecordsMark.Length)..];

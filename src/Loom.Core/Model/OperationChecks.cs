@@ -117,7 +117,7 @@ internal static class OperationChecks
             LoomErrorCode.TooManyOperations,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"a transaction has more than {OperationLimits.MaxOperations:N0} conditions and operations, or is nested more than {OperationLimits.MaxNesting} deep. Split it"
+                $"a transaction has more than {OperationLimits.MaxOperations:N0} conditions and operations, or is nested more than {OperationLimits.MaxNesting} deep. Split it, or change many records with UpdateInStepsAsync"
             )
         );
 

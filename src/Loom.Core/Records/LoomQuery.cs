@@ -26,7 +26,7 @@ namespace Loom;
 /// LoomPage&lt;long, string&gt; page = await names.GreaterThan(100).ToPageAsync(limit: 20);
 /// </code>
 /// </example>
-public sealed class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, TValue>>
+public sealed partial class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecord<TKey, TValue>>
 {
     private const int MaxPageRecords = 10_000;
     private const int MaxPageBytes = 32 << 20;

@@ -1,21 +1,11 @@
 using System.Globalization;
-using Loom.Core.Model;
 
 namespace Loom.Core.Records;
 
-/// <summary>
-/// Deletes any number of keys or records in steps, each of which is one write. A step that the store refuses for its
-/// size or its work is repeated with fewer keys.
-/// </summary>
-/// <remarks>
-/// Each step starts behind the one before. So the delete goes through its range once, and keeps no old revision that a
-/// compaction could take away, which a full store does all the time.
-/// </remarks>
+/// <summary>Deletes any number of keys or records in steps (<see cref="RangeSteps"/>), and counts them.</summary>
 /// <param name="progress">Gets the total so far after each step that has deleted something, or is null.</param>
 internal sealed class SteppedDelete(Action<long>? progress)
 {
-    private const int MaxStepKeys = 1000;
-
     /// <summary>The number of keys or records that the steps so far have deleted.</summary>
     public long Deleted { get; private set; }
 
@@ -37,7 +27,8 @@ internal sealed class SteppedDelete(Action<long>? progress)
     {
         try
         {
-            await RunStepsAsync(range, step).ConfigureAwait(false);
+            RangeSteps steps = new();
+            await steps.RunAsync(range, rest => step(rest, steps.Limit)).ConfigureAwait(false);
             return Deleted;
         }
         catch (LoomException error) when (Deleted > 0)
@@ -53,26 +44,6 @@ internal sealed class SteppedDelete(Action<long>? progress)
         {
             Deleted += count;
             progress?.Invoke(Deleted);
-        }
-    }
-
-    private static async Task RunStepsAsync(KeyRange range, Func<KeyRange, int, Task<KeyRange?>> step)
-    {
-        int limit = MaxStepKeys;
-        KeyRange? rest = range;
-        while (rest is { } next)
-        {
-            try
-            {
-                rest = await step(next, limit).ConfigureAwait(false);
-
-                // Grow slowly, because each refusal costs the cluster a whole budget.
-                limit = Math.Min(MaxStepKeys, limit + 1 + (limit / 8));
-            }
-            catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code) && limit > 1)
-            {
-                limit = Math.Max(1, limit / 4);
-            }
         }
     }
 

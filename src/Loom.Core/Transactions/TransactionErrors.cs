@@ -13,7 +13,7 @@ internal static class TransactionErrors
             LoomErrorCode.TooManyOperations,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"The transaction has read more than {ReadSet.MaxConditions:N0} separate keys and ranges. Nothing was applied. Read them as one range or query, which may have any number of keys. An Insert also reads its key: to fill a map, call LoadAsync."
+                $"The transaction has read more than {ReadSet.MaxConditions:N0} separate keys and ranges. Nothing was applied. Read them as one range or query, which may have any number of keys. An Insert also reads its key: to fill a map, call LoadAsync. To change many records, call UpdateInStepsAsync."
             )
         );
 

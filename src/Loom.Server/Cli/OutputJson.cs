@@ -54,6 +54,7 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(MapOutput))]
 [JsonSerializable(typeof(MapChangeOutput))]
 [JsonSerializable(typeof(IndexOutput))]
+[JsonSerializable(typeof(UpdateOutput))]
 [JsonSerializable(typeof(RecordOutput))]
 [JsonSerializable(typeof(RecordListOutput))]
 [JsonSerializable(typeof(RecordImportOutput))]

@@ -51,10 +51,4 @@ internal sealed class DeleteInStepsTests
         Assert.That(await numbers.CountAsync(), Is.Zero);
         Assert.That(await store.GetAsync<int>("numbers0"), Is.EqualTo(1));
     }
-
-    /// <summary>Reports at once, where <see cref="Progress{T}"/> would do so later on another thread.</summary>
-    private sealed class Reports(Action<long> report) : IProgress<long>
-    {
-        public void Report(long value) => report(value);
-    }
 }

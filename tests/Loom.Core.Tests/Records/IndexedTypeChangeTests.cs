@@ -101,12 +101,35 @@ internal sealed class IndexedTypeChangeTests
         Assert.That(() => byCount.All().KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
         Assert.That(
             () => byCount.RebuildAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("old => old")
+            Refused(LoomErrorCode.IndexNotBuilt)
+                .And.Message.Contains("await map.All().UpdateInStepsAsync(record => record)")
         );
         Assert.That(() => byCount.EqualTo(24).KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
 
-        await map.UpdateAsync(1, old => old);
+        await map.All().UpdateInStepsAsync(record => record);
         await byCount.RebuildAsync();
+        Assert.That(await byCount.EqualTo(24).KeysAsync(), Is.EqualTo([1]));
+    }
+
+    [Test]
+    public async Task An_index_that_the_older_version_cannot_have_is_added_as_the_error_advises()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await new LoomMap<int, Item>(store, "m").PutAsync(1, new("eggs", 2));
+        LoomMap<int, Item> between = Pieces(store);
+        between.KeepWritingVersion(1, LoomSerializer.Json<Item>(), item => item with { Count = item.Count / 12 });
+        between.AddIndex("count", item => item.Count);
+        Assert.That(
+            () => between.UpdateAsync(1, old => old),
+            Throws
+                .TypeOf<NotSupportedException>()
+                .With.Message.Contains("await map.All().UpdateInStepsAsync(record => record)")
+        );
+
+        await Pieces(store).All().UpdateInStepsAsync(record => record);
+        LoomIndex<int, int, Item> byCount = Pieces(store).AddIndex("count", item => item.Count);
+        await byCount.RebuildAsync();
+
         Assert.That(await byCount.EqualTo(24).KeysAsync(), Is.EqualTo([1]));
     }
 

@@ -288,10 +288,11 @@ internal sealed class MapDefinitionTests
         LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token);
         Assert.That(
             () => byToken.RebuildAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("UpdateAsync(key, old => old)")
+            Refused(LoomErrorCode.IndexNotBuilt)
+                .And.Message.Contains("await map.All().UpdateInStepsAsync(record => record)")
         );
 
-        await map.UpdateAsync(1, old => old);
+        await map.All().UpdateInStepsAsync(record => record);
         await byToken.RebuildAsync();
         Assert.That(await byToken.EqualTo((await map.GetAsync(1))!.Token).KeysAsync(), Is.EqualTo(new[] { 1 }));
     }

@@ -35,6 +35,12 @@ internal static class HolderProgram
             return 0;
         }
 
+        if (arguments is [NamedUpdateKillTests.Role, string url])
+        {
+            await NamedUpdateKillTests.RunUpdaterAsync(url);
+            return 0;
+        }
+
         if (arguments is not ["holder", string name, string directory, string members, string seconds, string fenced])
         {
             await Console.Error.WriteLineAsync("This is a test program: dotnet test tests/Loom.Scenarios.");

@@ -42,6 +42,7 @@ internal sealed class RulesTests
             "Warning subscription-behind"
         ),
         ("no subscriber", p => p.Cluster.Subscriptions = [new() { LagSeconds = 300 }], "Warning subscription-stopped"),
+        ("a stopped update", p => p.Cluster.Updates = [new()], "Warning update-stopped"),
         ("a build under way", p => p.Cluster.Indexes = [new()], "Note index-not-built"),
         ("a stopped build", p => p.Cluster.Indexes = [new() { HasProblem = true }], "Warning index-not-built"),
         (

@@ -20,6 +20,7 @@ internal sealed class MapTests : BrowserTest
         ILoomReplica store = fleet.Store("east1");
         await Shop.AddAsync(store, "customers");
         await store.PutAsync("untyped/r/a", 1);
+        await store.PutAsync("customers/.updates/fill", """{"Query":"","Checked":1,"Total":2,"Error":"No price."}""");
         await Tab.EmulateMediaAsync(new() { ColorScheme = scheme });
         await Tab.SetViewportSizeAsync(width, 800);
 
@@ -33,6 +34,7 @@ internal sealed class MapTests : BrowserTest
         await Expect(Rows("Shape", "Language")).ToContainTextAsync("String, default \"en\"");
         await Expect(Rows("Indexes", "email")).ToContainTextAsync("unique");
         await Expect(Rows("Subscriptions")).ToContainTextAsync("the member 'Language'");
+        await Expect(Rows("Updates")).ToContainTextAsync("fillfailed1 of 2");
         await CheckAsync();
 
         await Tab.GetByLabel("Indexed value").FillAsync("zoe@example.com");

@@ -1,11 +1,20 @@
-// The maps of applications, and one map with its indexes, subscriptions and shape. The key browser shows the records.
+// The maps of applications, and one map with its indexes, subscriptions, updates and shape.
+// The key browser shows the records.
 import { h, card, table, heading, field, form, route, badge, note } from "./dom.js";
-import { count, duration, plural } from "./format.js";
+import { count, duration, moment, plural } from "./format.js";
 import { call } from "./api.js";
 import { toBase64, parse, nameOf, visible } from "./bytes.js";
 import { indexSearch } from "./keys.js";
 
-const TONES = { built: "good", running: "good", "not built": "plain", copying: "plain", stopped: "warn", behind: "warn" };
+const TONES = {
+  built: "good",
+  running: "good",
+  done: "good",
+  "not built": "plain",
+  copying: "plain",
+  stopped: "warn",
+  behind: "warn",
+};
 const stateOf = ({ state }) => badge(TONES[state] ?? "bad", state);
 const code = (text) => h("span.code", visible(text));
 const summary = (parts) => (parts.length ? parts.map((part) => h("div", code(part.name), " ", stateOf(part))) : "–");
@@ -26,6 +35,14 @@ const SUBSCRIPTIONS = [
   ["Subscription", (one) => code(one.name)],
   ["State", stateOf],
   ["Lag", (one) => duration(one.lag), "number"],
+  ["Last error", (one) => visible(one.error ?? "–"), "prose"],
+];
+const UPDATES = [
+  ["Update", (one) => code(one.name)],
+  ["State", stateOf],
+  ["Checked", (one) => `${count(one.checked)} of ${count(one.total)}`, "number"],
+  ["Changed", (one) => count(one.changed), "number"],
+  ["Last activity", (one) => moment(one.savedAt)],
   ["Last error", (one) => visible(one.error ?? "–"), "prose"],
 ];
 const SHAPE = [
@@ -59,11 +76,12 @@ export function map({ name = "" }) {
     every: 5000,
     load: () => call("map", { name }),
     head: () => heading(h("span.code", nameOf(name))),
-    body: ({ prefix, records, indexes, subscriptions, ...rest }) => [
+    body: ({ prefix, records, indexes, subscriptions, updates, ...rest }) => [
       h("p", h("a", { href: route("keys", { prefix }) }, `Browse ${plural(records, "record")}`)),
       indexSearch(prefix, indexes),
       card("Indexes", table("Indexes", INDEXES, indexes, "The map has no index.")),
       card("Subscriptions", table("Subscriptions", SUBSCRIPTIONS, subscriptions, "There is none that you may see.")),
+      updates.length > 0 && card("Updates", table("Updates", UPDATES, updates)),
       card("Shape", shapeOf(rest)),
     ],
   };

@@ -12,6 +12,9 @@ internal static class IndexErrors
     private const int GroupsInMessage = 20;
     private const int RecordsInGroup = 5;
 
+    /// <summary>The call that stores in each record what the application reads from it. It is safe to repeat, so it has no name.</summary>
+    private const string Rewrite = "await map.All().UpdateInStepsAsync(record => record)";
+
     public static UniqueViolationException Taken(MapIndexes map, StoredIndex index, string id, string owner) =>
         Violation(
             $"The record {Show(map, id)} needs a value of the unique index '{index.Name}' that the record {Show(map, owner)} has. Nothing was applied. Choose another value, or change that record in the same transaction."
@@ -84,26 +87,26 @@ internal static class IndexErrors
     public static NotSupportedException CannotCompute(MapIndexes map, string index, Exception reason) =>
         ValueErrors.Refuse(
             $"The index '{index}' of the map '{map.Name}' cannot be computed from what is stored: {reason.Message}",
-            "Any value can be indexed if you store it in an automatic property, which you set whenever you write the record.",
+            $"Any value can be indexed if you store it in an automatic property, which you set whenever you write the record. Older records lack that property, so queries would miss them. Once all servers set it, fill it in those with: await map.All().UpdateInStepsAsync(record => ..., name: \"fill-{index}\").",
             reason
         );
 
     public static NotSupportedException DiffersInOlderVersion(MapIndexes map, IndexLayout index) =>
         ValueErrors.Refuse(
             $"The index '{index.Name}' of the map '{map.Name}' reads the stored JSON, and finds another value in the version of KeepWritingVersion",
-            "If you have renamed the indexed property, keep its stored name with [JsonPropertyName]. Otherwise add the index only after you have removed KeepWritingVersion."
+            $"If you have renamed the indexed property, keep its stored name with [JsonPropertyName]. Otherwise add the index only after you have removed KeepWritingVersion, and have upgraded the older records with: {Rewrite}."
         );
 
     public static LoomException ReadsOtherValue(MapIndexes map, IndexLayout index, string record) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The record {KeyText.Show(record)} does not store the value that this application reads for the index '{index.Name}' of the map '{map.Name}', so a query would miss it. That happens if an initializer or an upgrade function supplies the value. If it is a constant default, declare it with [DefaultValue] on the property. Otherwise store it: call UpdateAsync(key, old => old) for each record (without AddMap, on a map object that lacks this index)."
+            $"The record {KeyText.Show(record)} does not store the value that this application reads for the index '{index.Name}' of the map '{map.Name}', so a query would miss it. That happens if an upgrade function, a constructor or a property supplies the value. Store it in all records with: {Rewrite}. Then call the index's RebuildAsync. A host with AddMap needs no such call."
         );
 
     public static LoomException UnknownValue(MapIndexes map, IndexLayout index, ReadOnlyMemory<byte> entry) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The index '{index.Name}' ({index.Definition}) has no value for the record {Show(map, KeyText.Of(index.Definition.Split(entry).Id))}, so a query might miss it. Nothing was read. If that record lacks the indexed member, declare a constant default with [DefaultValue] on the property, or call UpdateAsync(key, old => old) for each such record. If it is no JSON, has another type there, or has too many indexed values, put it again or delete it."
+            $"The index '{index.Name}' ({index.Definition}) has no value for the record {Show(map, KeyText.Of(index.Definition.Split(entry).Id))}, so a query might miss it. Nothing was read. If that record lacks the indexed member, give the member a constant default, as with [DefaultValue], or store its value in all records with: {Rewrite}. If it is no JSON, has another type there, or has too many indexed values, put it again or delete it."
         );
 
     public static LoomException CannotIndex(string record, Exception reason) =>

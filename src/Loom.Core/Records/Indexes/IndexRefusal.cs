@@ -45,7 +45,7 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
             return;
         }
 
-        StoredIndex[] stored = await RequireDefinedAsync(ct).ConfigureAwait(false);
+        StoredIndex[] stored = await RequireDefinedAsync(code, ct).ConfigureAwait(false);
         foreach (StoredIndex index in stored)
         {
             List<Claim> wanted = ClaimsIn(index);
@@ -61,13 +61,13 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
     }
 
     /// <summary>
-    /// Defines the map's indexes where that is allowed, and returns the stored ones. It throws if the map has one that
-    /// cannot be defined.
+    /// Defines the map's indexes where that is allowed, and returns the stored ones. It throws if the commit was refused
+    /// for one that cannot be defined.
     /// </summary>
-    private async Task<StoredIndex[]> RequireDefinedAsync(CancellationToken ct)
+    private async Task<StoredIndex[]> RequireDefinedAsync(LoomErrorCode code, CancellationToken ct)
     {
         StoredIndex[] stored = await new IndexDefinitions(store, map).DefineMissingAsync(ct).ConfigureAwait(false);
-        return !map.IsDeclared && Undefined(stored) is { } undefined
+        return code == LoomErrorCode.IndexNotBuilt && !map.IsDeclared && Undefined(stored) is { } undefined
             ? throw IndexErrors.NotBuilt(map, undefined, problem: null)
             : stored;
     }

@@ -23,6 +23,7 @@ internal static class MapCommands
             RecordImport.Create(common),
             IndexCommands.Show(common),
             IndexCommands.Drop(common),
+            UpdatesCommand.Create(common),
             ShapeCommands.Show(common),
             ShapeCommands.Drop(common),
         };

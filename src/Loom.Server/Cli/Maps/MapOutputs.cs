@@ -19,6 +19,17 @@ internal sealed record IndexOutput(
     string? Duplicates
 ) : IJsonOutput;
 
+/// <summary>One update with a name, in the JSON output of <c>loom map updates</c>.</summary>
+internal sealed record UpdateOutput(
+    string Name,
+    string State,
+    long Checked,
+    long Total,
+    long Changed,
+    DateTimeOffset LastActivity,
+    string? Error
+) : IJsonOutput;
+
 /// <summary>A record as every command prints it, and as one line of an export.</summary>
 /// <param name="Key">The record's key, as people write it.</param>
 /// <param name="Revision">The revision of its last write.</param>
