@@ -6,7 +6,7 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>Goal: an update in steps changes each record of its query once, and loses no concurrent write.</summary>
-[OnEachStore(WithLosses = true)]
+[OnEachStore]
 internal sealed class UpdateInStepsTests
 {
     /// <summary>More than one step takes.</summary>
