@@ -161,6 +161,22 @@ internal sealed class UpdateInStepsTests
     }
 
     [Test]
+    public async Task An_unchanged_value_stores_a_new_default_and_erases_a_removed_property()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, User>("users").PutAsync(1, new User("ann", 1, "secret"));
+        LoomMap<int, WithoutNotes> next = store.Map<int, WithoutNotes>("users");
+
+        Assert.That(await next.All().UpdateInStepsAsync(record => record), Is.EqualTo(1));
+        Assert.That(await next.All().UpdateInStepsAsync(record => record), Is.Zero);
+
+        Assert.That(
+            await store.GetAsync<string>(RecordKey("users", 1)),
+            Is.EqualTo("""{"Email":"ann","Age":1,"Language":"en"}""")
+        );
+    }
+
+    [Test]
     public async Task An_unchanged_value_is_written_once_in_the_new_version()
     {
         ILoomStore store = SuiteStore.Open();
@@ -400,6 +416,9 @@ internal sealed class UpdateInStepsTests
     public sealed record Sale(decimal Price, int Count);
 
     public sealed record SaleWithTotal(decimal Price, int Count, decimal Total = 0);
+
+    [LoomRemoved("Notes", Erase = true)]
+    public sealed record WithoutNotes(string? Email, int Age, string Language = "en");
 
     public sealed class Aged
     {

@@ -91,7 +91,7 @@ internal sealed class UpdateStep<TKey, TValue>(
         NewRecord next = map.Prepare(id, value, Updates.AnyRevision);
         Operation write = await MapWrites.AfterAsync(map, reader, id, next, lease: null, record).ConfigureAwait(false);
 
-        // The first record of a new version comes together with the map's version key.
+        // The first record of a new version comes together with a put of the map's version key.
         List<PutOperation>? several = (write as NestedOperation)?.Transaction.Puts();
         PutOperation put = several?[^1] ?? (PutOperation)write;
         if (put.Value.Span.SequenceEqual(record.Value.Span))
