@@ -45,7 +45,7 @@ internal static class GrowingCosts
             await map.PutAsync(1, -1);
             double cost = await MedianCpuAsync(rounds: 21, async () =>
             {
-                await foreach (LoomChange<int, int> _ in map.WatchAsync(from))
+                await foreach (LoomChangeSet<int, int> _ in map.WatchAsync(from))
                 {
                     break;
                 }

@@ -42,8 +42,8 @@ public sealed record LoomChange<TKey, TValue> : ILoomResult
 
     /// <summary>The revision of the change. All changes of one transaction have the same.</summary>
     /// <remarks>
-    /// It is no position from which another process could continue: history is compacted, and revisions repeat if a
-    /// cluster goes back to older disks. A <see cref="LoomSubscription{TKey, TValue}"/> continues after a restart.
+    /// It is no position from which to continue, because further changes may have the same revision. Continue a watch
+    /// after a whole <see cref="LoomChangeSet{TKey, TValue}"/>.
     /// </remarks>
     public required Revision Revision { get; init; }
 }

@@ -213,20 +213,20 @@ public partial class LoomMap<
         return found;
     }
 
-    /// <summary>Streams the changes of all records, from now on.</summary>
+    /// <summary>Streams the changes of all records from now on, one transaction at a time.</summary>
     [OverloadResolutionPriority(-1)]
-    public IAsyncEnumerable<LoomChange<TKey, TValue>> WatchAsync(CancellationToken cancellationToken) =>
+    public IAsyncEnumerable<LoomChangeSet<TKey, TValue>> WatchAsync(CancellationToken cancellationToken) =>
         WatchAsync(from: default, cancellationToken);
 
     /// <summary>
-    /// Streams the changes of all records, in order, with the promises and errors of
+    /// Streams the changes of all records in order, one transaction at a time, with the promises and errors of
     /// <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/>. A value of another type ends the watch with
     /// UnreadableRecord. If its record has been corrected or deleted since, the watch skips it and delivers that
     /// change.
     /// </summary>
     /// <param name="from">The first revision to deliver. By default the watch begins with the next change.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
-    public IAsyncEnumerable<LoomChange<TKey, TValue>> WatchAsync(
+    public IAsyncEnumerable<LoomChangeSet<TKey, TValue>> WatchAsync(
         Revision from = default,
         CancellationToken cancellationToken = default
     ) =>

@@ -94,20 +94,23 @@ public static partial class LoomStoreExtensions
         PlainRecords.ListAsync(Checked(store).Unfenced, KeyRange.Prefix(prefix), ValuesOf<T>(store), cancellationToken);
 
     /// <summary>
-    /// Streams the typed changes of a range of keys, each once and in order. It begins at <paramref name="from"/>, or
-    /// by default with the next change. <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/> says how a
-    /// watch ends.
+    /// Streams the typed changes of a range of keys, each once and in order, one transaction at a time. It begins at
+    /// <paramref name="from"/>, or by default with the next change.
+    /// <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/> says how a watch ends.
     /// </summary>
     /// <example>
     /// <code>
-    /// await foreach (LoomChange&lt;string, int&gt; change in store.WatchAsync&lt;int&gt;(KeyRange.Prefix("limits/")))
+    /// await foreach (LoomChangeSet&lt;string, int&gt; transaction in store.WatchAsync&lt;int&gt;(KeyRange.Prefix("limits/")))
     /// {
-    ///     Console.WriteLine($"{change.Kind} {change.Key}: {change.Value}");
+    ///     foreach (LoomChange&lt;string, int&gt; change in transaction.Changes)
+    ///     {
+    ///         Console.WriteLine($"{change.Kind} {change.Key}: {change.Value}");
+    ///     }
     /// }
     /// </code>
     /// </example>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>
-    public static IAsyncEnumerable<LoomChange<string, T>> WatchAsync<T>(
+    public static IAsyncEnumerable<LoomChangeSet<string, T>> WatchAsync<T>(
         this ILoomStore store,
         KeyRange range,
         Revision from = default,
@@ -119,7 +122,7 @@ public static partial class LoomStoreExtensions
     /// <see cref="KeyRange.Prefix(string)"/>.
     /// </summary>
     /// <inheritdoc cref="WatchAsync{T}(ILoomStore, KeyRange, Revision, CancellationToken)"/>
-    public static IAsyncEnumerable<LoomChange<string, T>> WatchAsync<T>(
+    public static IAsyncEnumerable<LoomChangeSet<string, T>> WatchAsync<T>(
         this ILoomStore store,
         string key,
         Revision from = default,
@@ -128,7 +131,7 @@ public static partial class LoomStoreExtensions
 
     /// <summary>Streams the typed changes of one key, from now on.</summary>
     [OverloadResolutionPriority(-1)]
-    public static IAsyncEnumerable<LoomChange<string, T>> WatchAsync<T>(
+    public static IAsyncEnumerable<LoomChangeSet<string, T>> WatchAsync<T>(
         this ILoomStore store,
         string key,
         CancellationToken cancellationToken
@@ -136,7 +139,7 @@ public static partial class LoomStoreExtensions
 
     /// <summary>Streams the typed changes of a range of keys, from now on.</summary>
     [OverloadResolutionPriority(-1)]
-    public static IAsyncEnumerable<LoomChange<string, T>> WatchAsync<T>(
+    public static IAsyncEnumerable<LoomChangeSet<string, T>> WatchAsync<T>(
         this ILoomStore store,
         KeyRange range,
         CancellationToken cancellationToken

@@ -16,10 +16,10 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
     public ShapeGuard? Shape { get; init; }
 
     /// <summary>
-    /// Starts a watch, and returns its typed changes. This is not an iterator itself, so that the watch starts at the
-    /// call, and not at the first read.
+    /// Starts a watch, and returns its changes, one transaction at a time. This is not an iterator itself, so that the
+    /// watch starts at the call, and not at the first read.
     /// </summary>
-    public IAsyncEnumerable<LoomChange<TKey, TValue>> Open(
+    public IAsyncEnumerable<LoomChangeSet<TKey, TValue>> Open(
         ILoomStore store,
         KeyRange range,
         Revision from,
@@ -66,7 +66,7 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
     private static bool IsUnreadable(LoomException error) =>
         error.Code is LoomErrorCode.UnreadableRecord or LoomErrorCode.OutdatedMap;
 
-    private async IAsyncEnumerable<LoomChange<TKey, TValue>> ReadAsync(
+    private async IAsyncEnumerable<LoomChangeSet<TKey, TValue>> ReadAsync(
         ILoomStore store,
         IAsyncEnumerable<WatchBatch> batches,
         [EnumeratorCancellation] CancellationToken ct
@@ -74,11 +74,22 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
     {
         await foreach (WatchBatch batch in batches.WithCancellation(ct).ConfigureAwait(false))
         {
-            foreach (WatchEvent one in batch.Events)
+            // A batch never ends inside a transaction. All events of a transaction are read before it is delivered, so an
+            // unreadable record cannot end the watch inside one either.
+            List<LoomChange<TKey, TValue>> changes = [];
+            for (int i = 0; i < batch.Events.Count; i++)
             {
-                if (await ChangeOfAsync(store, one, ct).ConfigureAwait(false) is { } change)
+                if (await ChangeOfAsync(store, batch.Events[i], ct).ConfigureAwait(false) is { } change)
                 {
-                    yield return change;
+                    changes.Add(change);
+                }
+
+                Revision revision = batch.Events[i].KeyValue.ModRevision;
+                bool endsTransaction = i + 1 == batch.Events.Count || batch.Events[i + 1].KeyValue.ModRevision != revision;
+                if (endsTransaction && changes.Count > 0)
+                {
+                    yield return new() { Revision = revision, Changes = changes };
+                    changes = [];
                 }
             }
         }

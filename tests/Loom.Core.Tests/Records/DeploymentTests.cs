@@ -41,7 +41,7 @@ internal sealed class DeploymentTests
         ILoomStore store = SuiteStore.Open();
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(2));
         LoomMap<int, Old> oldest = new(store, "m");
-        await using IAsyncEnumerator<LoomChange<int, Old>> watch = oldest.WatchAsync(limit.Token).GetAsyncEnumerator();
+        await using IAsyncEnumerator<LoomChangeSet<int, Old>> watch = oldest.WatchAsync(limit.Token).GetAsyncEnumerator();
         for (int key = 0; key < Keys; key++)
         {
             await oldest.PutAsync(key, new Old(0, new(0), new() { ["a"] = new(0) }, [new(-1)]));
@@ -50,7 +50,7 @@ internal sealed class DeploymentTests
         Build[] running = new Build[Servers];
         await DeployAsync(store, running, Build.MoreMembers, Build.First, Build.MoreMembers);
         await DeployAsync(store, running, Build.ReadsVersion2, Build.MoreMembers, Build.First, Build.ReadsVersion2);
-        for (long changes = Keys + updates; changes > 0; changes--)
+        for (long changes = Keys + updates; changes > 0; changes -= watch.Current.Changes.Count)
         {
             Assert.That(await watch.MoveNextAsync(), "the watch of the oldest build goes on");
         }

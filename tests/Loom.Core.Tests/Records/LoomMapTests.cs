@@ -196,7 +196,7 @@ internal sealed class LoomMapTests
         LoomMap<int, string> map = new(store, "m");
         map.AddIndex("length", text => text.Length);
         string large = new('x', 1000);
-        IAsyncEnumerable<LoomChange<int, string>> watch = map.WatchAsync(cancellationToken: limit.Token);
+        IAsyncEnumerable<LoomChangeSet<int, string>> watch = map.WatchAsync(cancellationToken: limit.Token);
         Revision put = await map.PutAsync(1, large);
         Revision both = await store.CommitAsync(t =>
         {
@@ -205,24 +205,64 @@ internal sealed class LoomMapTests
             t.Put("plain/a", 5);
         });
 
-        await using IAsyncEnumerator<LoomChange<int, string>> changes = watch.GetAsyncEnumerator();
-        LoomChange<int, string>[] expected =
+        await using IAsyncEnumerator<LoomChangeSet<int, string>> changes = watch.GetAsyncEnumerator();
+        LoomChange<int, string>[][] expected =
         [
-            new(WatchEventKind.Put, 1, large, null, put),
-            new(WatchEventKind.Delete, 1, null, new(1, large, put), both),
-            new(WatchEventKind.Put, 2, "b", null, both),
+            [new(WatchEventKind.Put, 1, large, null, put)],
+            [new(WatchEventKind.Delete, 1, null, new(1, large, put), both), new(WatchEventKind.Put, 2, "b", null, both)],
         ];
-        foreach (LoomChange<int, string> change in expected)
+        foreach (LoomChange<int, string>[] transaction in expected)
         {
             await changes.MoveNextAsync();
-            Assert.That(changes.Current, Is.EqualTo(change));
+            Assert.That(changes.Current.Changes, Is.EqualTo(transaction));
+            Assert.That(changes.Current.Revision, Is.EqualTo(transaction[0].Revision));
         }
 
-        await using IAsyncEnumerator<LoomChange<string, int>> plain = store
+        await using IAsyncEnumerator<LoomChangeSet<string, int>> plain = store
             .WatchAsync<int>(KeyRange.Prefix("plain/"), put, limit.Token)
             .GetAsyncEnumerator();
         await plain.MoveNextAsync();
-        Assert.That((plain.Current.Key, plain.Current.Value), Is.EqualTo(("plain/a", 5)));
+        Assert.That(plain.Current.Changes.Select(one => (one.Key, one.Value)), Is.EqualTo([("plain/a", 5)]));
+    }
+
+    [Test]
+    public async Task A_consumer_that_stops_after_each_item_of_a_watch_loses_no_change()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, int> map = new(store, "m");
+        Revision first = await store.CommitAsync(t => Array.ForEach([1, 2, 3], key => t.Put(map, key, key)));
+        await map.PutAsync(4, 4);
+        Revision last = await store.CommitAsync(t => Array.ForEach([5, 6], key => t.Put(map, key, key)));
+
+        List<int[]> seen = [];
+        for (Revision from = first; from <= last; )
+        {
+            LoomChangeSet<int, int> transaction = await map.WatchAsync(from).FirstAsync();
+            seen.Add([.. transaction.Changes.Select(change => change.Value)]);
+            from = transaction.Revision.Next;
+        }
+
+        int[][] expected = [[1, 2, 3], [4], [5, 6]];
+        Assert.That(seen, Is.EqualTo(expected));
+    }
+
+    [Test]
+    public async Task A_watch_delivers_nothing_of_a_transaction_with_an_unreadable_value()
+    {
+        ILoomStore store = SuiteStore.Open();
+        Revision at = await store.CommitAsync(t =>
+        {
+            t.Put("n/1", 1);
+            t.Put("n/2", "two");
+        });
+        await Assert.ThatAsync(FirstAsync, ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord));
+
+        await store.PutAsync("n/2", 2);
+
+        Assert.That((await FirstAsync()).Changes.Select(change => change.Key), Is.EqualTo(["n/1"]));
+
+        async Task<LoomChangeSet<string, int>> FirstAsync() =>
+            await store.WatchAsync<int>(KeyRange.Prefix("n/"), at).FirstAsync();
     }
 
     [Test]

@@ -37,12 +37,16 @@ internal sealed partial class RecordsSampleTests
         Console.AssertPageShows(RecordsPage, "records-first");
 
         // sample: records-watch
-        await foreach (LoomChange<long, Order> change in orders.WatchAsync(from: inserted.Next))
+        await foreach (LoomChangeSet<long, Order> transaction in orders.WatchAsync(from: inserted.Next))
         {
-            Console.WriteLine($"{change.Kind} of order {change.Key}");
-            Console.WriteLine($"before: {change.Previous?.Value}");
-            Console.WriteLine($"after: {change.Value}");
-            break; // without this, the loop waits for further changes
+            foreach (LoomChange<long, Order> change in transaction.Changes)
+            {
+                Console.WriteLine($"{change.Kind} of order {change.Key}");
+                Console.WriteLine($"before: {change.Previous?.Value}");
+                Console.WriteLine($"after: {change.Value}");
+            }
+
+            break; // without this, the loop waits for further transactions
         }
         // end
         Console.AssertPageShows(RecordsPage, "records-watch");

@@ -60,7 +60,7 @@ internal sealed class ShortCallTests
         Revision first = await store.PutAsync("k/1", 1);
         await store.PutAsync("k", 2);
 
-        Assert.That((await FirstAsync(store.WatchAsync<int>("k", first))).Value, Is.EqualTo(2));
+        Assert.That((await FirstAsync(store.WatchAsync<int>("k", first))).Changes[0].Value, Is.EqualTo(2));
         Assert.That((await FirstAsync(store.WatchAsync(Key, first))).Events[0].KeyValue.Key.ToArray(), Is.EqualTo(Key));
         Assert.That((await store.DeleteAsync(Key), await store.DeleteAsync(Key)), Is.EqualTo((true, false)));
         await store.CommitAsync(t => t.Delete(Key));

@@ -61,11 +61,11 @@ internal sealed class TextAndBytesTests
         Assert.That(store.Local().Get<byte[]>("c/k"), Is.EqualTo(Encoding.UTF8.GetBytes(text)));
         Assert.That(await store.UpdateAsync<string>("c/k", old => old), Is.EqualTo(text));
         Assert.That(await store.GetAsync<string>("c/k"), Is.EqualTo(text));
-        await using IAsyncEnumerator<LoomChange<string, string>> watch = store
+        await using IAsyncEnumerator<LoomChangeSet<string, string>> watch = store
             .WatchAsync<string>("c/k", at)
             .GetAsyncEnumerator();
         await watch.MoveNextAsync();
-        Assert.That(watch.Current.Value, Is.EqualTo(text));
+        Assert.That(watch.Current.Changes[0].Value, Is.EqualTo(text));
         Assert.That((await store.TransactAsync(t => t.When(Conditions.Value("c/k") == text))).Succeeded);
         using ConfigurationRoot configuration = (ConfigurationRoot)
             new ConfigurationBuilder().AddLoom(store, "c/").Build();

@@ -238,9 +238,9 @@ internal sealed class SubscriptionTests : IAsyncDisposable
 
         async Task<int> FirstAsync()
         {
-            await using IAsyncEnumerator<LoomChange<int, int>> changes = map.WatchAsync(broken).GetAsyncEnumerator();
+            await using IAsyncEnumerator<LoomChangeSet<int, int>> changes = map.WatchAsync(broken).GetAsyncEnumerator();
             await changes.MoveNextAsync();
-            return changes.Current.Value;
+            return changes.Current.Changes.Single().Value;
         }
     }
 

@@ -28,18 +28,18 @@ internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
     /// <summary>Each of these watches begins with its call, so it sees the put that follows.</summary>
     public async Task<string?[]> WatchFromNowAsync()
     {
-        IAsyncEnumerable<LoomChange<string, string>>[] watches =
+        IAsyncEnumerable<LoomChangeSet<string, string>>[] watches =
         [
             store.WatchAsync<string>("greeting", ct),
             store.WatchAsync<string>(KeyRange.Prefix("greet"), ct),
         ];
         await store.PutAsync("greeting", "now", ct);
         List<string?> seen = [];
-        foreach (IAsyncEnumerable<LoomChange<string, string>> watch in watches)
+        foreach (IAsyncEnumerable<LoomChangeSet<string, string>> watch in watches)
         {
-            await foreach (LoomChange<string, string> change in watch)
+            await foreach (LoomChangeSet<string, string> transaction in watch)
             {
-                seen.Add(change.Value);
+                seen.Add(transaction.Changes[0].Value);
                 break;
             }
         }
