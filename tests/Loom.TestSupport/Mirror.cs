@@ -49,8 +49,9 @@ internal sealed class Mirror<TValue>
     public IAsyncDisposable Run<TRecord>(
         LoomMap<int, TRecord> map,
         Func<TRecord, TValue> toRow,
-        SubscriptionOptions? options = null
-    ) => new Running(new Converting<TRecord>(map, this, toRow), options ?? Options());
+        SubscriptionOptions? options = null,
+        int version = 1
+    ) => new Running(new Converting<TRecord>(map, this, toRow, version), options ?? Options());
 
     /// <summary>Waits until a copy has ended, and the rows are those of the map.</summary>
     public async Task EqualsAsync(LoomMap<int, TValue> map)
@@ -121,8 +122,9 @@ internal sealed class Mirror<TValue>
     private sealed class Converting<TRecord>(
         LoomMap<int, TRecord> map,
         Mirror<TValue> target,
-        Func<TRecord, TValue> toRow
-    ) : LoomSubscription<int, TRecord>(map, "mirror")
+        Func<TRecord, TValue> toRow,
+        int version
+    ) : LoomSubscription<int, TRecord>(map, "mirror", version)
     {
         public override Task<string?> GetPositionAsync(CancellationToken cancellationToken) =>
             Task.FromResult(target.KeepsPosition ? target.Position : PositionNotKept);

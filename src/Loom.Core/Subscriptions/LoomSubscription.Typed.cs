@@ -29,9 +29,16 @@ public abstract class LoomSubscription<
     /// <summary>Names the map and the subscription. It reads and writes nothing.</summary>
     /// <param name="map">The map whose records are delivered.</param>
     /// <param name="name">The same in every process, such as <c>sql</c>. A new name begins with a new copy.</param>
-    /// <exception cref="ArgumentException">The name is empty, has a slash, or begins with a point.</exception>
-    protected LoomSubscription(LoomMap<TKey, TValue> map, string name)
-        : base((map ?? throw new ArgumentNullException(nameof(map))).Store, map.Name, name) => this.map = map;
+    /// <param name="version">
+    /// The version of what the target gets, from 1 on. Raise it when the rows that the target already has must be
+    /// written again, for example to fill a new column. The target then gets one new copy of the map, and one more if
+    /// that release is rolled back. A change of your class or of the map's version never starts a copy by itself.
+    /// </param>
+    /// <exception cref="ArgumentException">
+    /// The name is empty, has a slash, or begins with a point. Or the version is less than 1.
+    /// </exception>
+    protected LoomSubscription(LoomMap<TKey, TValue> map, string name, int version = 1)
+        : base((map ?? throw new ArgumentNullException(nameof(map))).Store, map.Name, name, version) => this.map = map;
 
     /// <summary>
     /// Reads from the target the <see cref="SubscriptionBatch{TKey, TValue}.Position"/> that you have stored last. Loom

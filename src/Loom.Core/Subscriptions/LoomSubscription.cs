@@ -16,8 +16,12 @@ public abstract class LoomSubscription
     /// </summary>
     public const string PositionNotKept = "not-kept";
 
-    private protected LoomSubscription(ILoomStore store, string map, string name)
+    private readonly int version;
+
+    private protected LoomSubscription(ILoomStore store, string map, string name, int version)
     {
+        ArgumentOutOfRangeException.ThrowIfLessThan(version, 1);
+        this.version = version;
         Store = store;
         Keys = new SubscriptionKeys(map, name);
     }
@@ -51,7 +55,7 @@ public abstract class LoomSubscription
     internal Task RunAsync(SubscriptionOptions options, WithHandler withHandler, bool isHosted, CancellationToken stop)
     {
         ILogger? log = options.LoggerFactory?.CreateLogger("Loom.Store.Subscription");
-        SubscriptionProcess process = new(Store, Keys, options, withHandler, log);
+        SubscriptionProcess process = new(Store, Keys, version, options, withHandler, log);
         LeaderLoop loop = new(Store, Keys.Election, options, options.LoggerFactory, (lead, ending) =>
             LeadAsync(process, lead, ending)
         )

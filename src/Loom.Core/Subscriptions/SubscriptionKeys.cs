@@ -8,7 +8,6 @@ namespace Loom.Core.Subscriptions;
 /// <code>
 /// loom/subscriptions/MAP/NAME/.leader/LEASE    one key for each process that can run it
 /// loom/subscriptions/MAP/NAME/.state           SubscriptionState as JSON
-/// loom/subscriptions/MAP/NAME/.type            FedType as JSON; it is large, and changes only with a deployment
 /// </code>
 /// </summary>
 internal sealed class SubscriptionKeys
@@ -44,8 +43,6 @@ internal sealed class SubscriptionKeys
     public string Election => $"{Root}{Map}/{Name}{ElectionSuffix}";
 
     public byte[] State => Model.Bytes.Strict.GetBytes($"{Root}{Map}/{Name}{StateSuffix}");
-
-    public byte[] Type => Model.Bytes.Strict.GetBytes(Prefix + "type");
 
     public override string ToString() => $"{Map}/{Name}";
 }

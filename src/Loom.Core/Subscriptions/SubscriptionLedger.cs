@@ -14,15 +14,13 @@ namespace Loom.Core.Subscriptions;
 /// saved as offered before the target gets it (<see cref="SubscriptionState"/>). The next term compares the target's
 /// position with the saved ones, and so knows whether the batch was applied, or whether a new copy is needed.
 /// </remarks>
-internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle lead, FedType own)
+internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle lead)
 {
     // A quiet subscription saves its progress if the store has moved this far. Fewer revisions may be only the saves of
     // other subscriptions, which would then keep each other writing.
     private const long NotableRevisions = 100;
     private const int MaxMarks = 1024;
     private const int MaxErrorLength = 800;
-    private const string TypeChanged =
-        "The map has another version, or its class has members that the target has not got.";
 
     private static readonly TimeSpan QuietPause = TimeSpan.FromMinutes(1);
 
@@ -31,13 +29,15 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     private readonly List<(DateTimeOffset At, long Revision)> marks = [];
     private SubscriptionState state = null!;
     private SubscriptionState? saved;
-    private FedType? fed;
     private bool givesWay;
 
     public SubscriptionProgress Done => state.Done;
 
     /// <summary>Whether any process has offered the target a batch of this subscription.</summary>
-    public bool HasFed => fed is not null;
+    public bool HasFed => state.Version > 0;
+
+    /// <summary>Whether the target has its rows from another version of the subscription, and so needs a copy.</summary>
+    public bool HasOtherVersion => HasFed && state.Version != process.Version;
 
     private DateTimeOffset Now => process.Store.Time.GetUtcNow();
 
@@ -59,14 +59,6 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
             return;
         }
 
-        KeyValue? type = await process
-            .Store.GetAsync(process.Keys.Type, ReadConsistency.AtLeast(present), ct)
-            .ConfigureAwait(false);
-        if (type is not null)
-        {
-            fed = type.Value.Span.SequenceEqual(own.Write()) ? own : FedType.Read(type.Value.Span);
-        }
-
         state = saved with { MaxLag = process.Options.MaxLag };
         marks.Add((saved.BehindSince ?? saved.SavedAt, present.Number));
         if (saved.Epoch != lead.FencingToken.Epoch)
@@ -76,13 +68,13 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     }
 
     /// <summary>
-    /// Throws if a newer release of the application has fed the target, and may still run. If old and new processes
+    /// Throws if a higher version of the subscription has fed the target, and may still run. If old and new processes
     /// took turns, each turn would cost a copy. A process that runs stands again within its max restart delay. So if no
     /// newer one has led for twice that time, the release was rolled back, and this process continues.
     /// </summary>
-    public void GiveWayToNewerType()
+    public void GiveWayToNewerVersion()
     {
-        if (fed is null || !own.IsOlderThan(fed))
+        if (process.Version >= state.Version)
         {
             state = state with { GivenWaySince = null };
             return;
@@ -93,7 +85,7 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         {
             givesWay = true;
             throw new SubscriptionException(
-                $"A process with a newer class or version of the map has fed the subscription {process.Keys}, so this one gives way and has delivered nothing. It takes over by itself if no such process leads for twice MaxRestartDelay, as after a rollback."
+                $"Version {state.Version} of the subscription {process.Keys} has fed the target, so this process with version {process.Version} gives way and has delivered nothing. It takes over by itself, with a new copy, if no higher version leads for twice MaxRestartDelay, as after a rollback."
             );
         }
     }
@@ -107,8 +99,9 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
         bool isKept = target != LoomSubscription.PositionNotKept;
         SubscriptionProgress done = state.Offered is { } offered && offered.Position == target ? offered : Done;
         state = state with { Done = done, Offered = null };
+        bool isCopyDue = done is { CopyReason: not null, CopiedThrough: null };
         string? reason =
-            done is { CopyReason: not (null or TypeChanged), CopiedThrough: null } ? done.CopyReason
+            isCopyDue && !done.KeepsRevision ? done.CopyReason
             : isKept && done.Position != target
                 ? "The target has another position than the store expects. One of them was set back to an older copy, or the target is new."
             : !isKept && process.History.HasEnded ? process.History.Reason + "."
@@ -118,12 +111,23 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
             state = state with { Done = done with { Position = isKept ? target : null } };
             await StartCopyAsync(reason, ct).ConfigureAwait(false);
         }
-        else if (done is not { CopyReason: not null, CopiedThrough: null } && (fed is null || own.NeedsCopyAfter(fed)))
+    }
+
+    /// <summary>
+    /// Starts the copy that another version of the subscription needs, unless a copy is about to begin anyway. It shows
+    /// the revision that the target has reached, so a deployment makes the target miss no change.
+    /// </summary>
+    public void StartCopyForVersion()
+    {
+        if (!HasOtherVersion || Done is { CopyReason: not null, CopiedThrough: null })
         {
-            // The copy shows the revision that the target has reached, so a deployment makes it miss no change.
-            StartCopy(TypeChanged, new Revision(done.Revision));
-            LogCopy(TypeChanged);
+            return;
         }
+
+        string reason = $"The version of the subscription has changed from {state.Version} to {process.Version}.";
+        StartCopy(reason, new Revision(Done.Revision));
+        state = state with { Done = Done with { KeepsRevision = true } };
+        LogCopy(reason);
     }
 
     /// <summary>
@@ -153,18 +157,8 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     public async Task<string> OfferAsync(SubscriptionProgress next)
     {
         string position = string.Create(CultureInfo.InvariantCulture, $"{next.Revision}-{RandomId.Next():x16}");
-        state = state with { Offered = next with { Position = position }, GivenWaySince = null };
+        state = state with { Offered = next with { Position = position }, Version = process.Version, GivenWaySince = null };
         await SaveAsync().ConfigureAwait(false);
-        if (!ReferenceEquals(fed, own))
-        {
-            // After the state, so that a crash cannot leave a new type without its copy. Before the batch, so that no
-            // row of an older type goes unnoticed.
-            await lead
-                .Fenced.PutAsync(process.Keys.Type, own.Write(), LeaseId.None, lead.LostToken)
-                .ConfigureAwait(false);
-            fed = own;
-        }
-
         if (next.CopyReason is not null)
         {
             process.History = lead.RenewedLease.History;

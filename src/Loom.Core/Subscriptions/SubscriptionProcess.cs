@@ -15,6 +15,7 @@ internal delegate Task WithHandler(Func<LoomSubscription, Task> use);
 internal sealed record SubscriptionProcess(
     ILoomStore Store,
     SubscriptionKeys Keys,
+    int Version,
     SubscriptionOptions Options,
     WithHandler WithHandler,
     ILogger? Log

@@ -87,7 +87,7 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
         {
             throw new LoomException(
                 LoomErrorCode.OutdatedMap,
-                $"A record has the member {KeyText.Show(member)}, which {typeof(TValue).Name} of this process lacks, so the subscription waits for a process that has it. If none will come, as after a rollback, or if the target needs only some members, set SubscriptionOptions.IgnoresUnknownMembers. If the member is gone for good, name it in [LoomRemoved] on its class. The record is {KeyText.Show(layout.RecordPrefix + layout.IdOf(change.KeyValue))}, and was not delivered."
+                $"A record has the member {KeyText.Show(member)}, which {typeof(TValue).Name} of this process lacks, so the subscription waits for a process that has it. If none will come, as after a rollback, or if the target needs only some members, set SubscriptionOptions.IgnoresUnknownMembers, and raise the version of the subscription in the release that delivers the member. If the member is gone for good, name it in [LoomRemoved] on its class. The record is {KeyText.Show(layout.RecordPrefix + layout.IdOf(change.KeyValue))}, and was not delivered."
             );
         }
     }

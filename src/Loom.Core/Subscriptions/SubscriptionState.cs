@@ -18,6 +18,12 @@ internal sealed record SubscriptionProgress(long Revision, string? Position)
     /// null until the subscriber is told of the copy.
     /// </summary>
     public byte[]? CopiedThrough { get; init; }
+
+    /// <summary>
+    /// Whether the copy must show <see cref="Revision"/>, because the target still needs each change after that. Any
+    /// other copy takes the newest revision when it begins.
+    /// </summary>
+    public bool KeepsRevision { get; init; }
 }
 
 /// <summary>
@@ -49,7 +55,10 @@ internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, 
     /// </summary>
     public DateTimeOffset? BehindSince { get; init; }
 
-    /// <summary>Since when only processes have led whose type is older than the one that the target has got.</summary>
+    /// <summary>The version of the subscription that has offered the last batch, or 0 before the first batch.</summary>
+    public int Version { get; init; }
+
+    /// <summary>Since when only processes have led whose version is lower than <see cref="Version"/>.</summary>
     public DateTimeOffset? GivenWaySince { get; init; }
 
     /// <summary>How long the store keeps history for the subscription, from its options.</summary>

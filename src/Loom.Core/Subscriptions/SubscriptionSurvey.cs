@@ -55,8 +55,8 @@ internal static class SubscriptionSurvey
         KeyRange rest = KeyRange.Prefix(SubscriptionKeys.Root);
         string? running = null;
 
-        // A subscription takes three reads: the first key of its election, which sorts first, its state and its type.
-        for (int reads = 0; reads < 3 * MaxSubscriptions && found.Count < MaxSubscriptions; reads++)
+        // A subscription takes two reads: the first key of its election, which sorts first, and its state.
+        for (int reads = 0; reads < 2 * MaxSubscriptions && found.Count < MaxSubscriptions; reads++)
         {
             if (first(rest) is not { } pair)
             {

@@ -20,11 +20,7 @@ internal sealed class SubscriptionTerm<
     /// <summary>How often a target that gets no batches is asked for its position, to notice that it was restored.</summary>
     private static readonly TimeSpan AskInterval = TimeSpan.FromMinutes(1);
 
-    private readonly SubscriptionLedger ledger = new(
-        process,
-        lead,
-        FedType.Of(map.Layout.Version, map.Layout.Shape.Describe())
-    );
+    private readonly SubscriptionLedger ledger = new(process, lead);
     private readonly SubscriptionReader<TKey, TValue> reader = new(map.Layout, process);
     private long askedAt = map.Store.Time.GetTimestamp();
 
@@ -41,7 +37,7 @@ internal sealed class SubscriptionTerm<
         {
             // A class that does not fit the map must not start a copy, which may clear the target.
             await map.Layout.Shape.CheckReadAsync(map.Store, hasRecord: false, ct).ConfigureAwait(false);
-            ledger.GiveWayToNewerType();
+            ledger.GiveWayToNewerVersion();
             await WithHandlerAsync(async handler =>
                     await ledger
                         .ReconcileAsync(await handler.GetPositionAsync(ct).ConfigureAwait(false), ct)
@@ -51,7 +47,8 @@ internal sealed class SubscriptionTerm<
             while (true)
             {
                 ct.ThrowIfCancellationRequested();
-                await (ledger.Done.CopyReason is null ? FollowAsync(ct) : CopyPageAsync(ct)).ConfigureAwait(false);
+                bool copies = ledger.Done.CopyReason is not null || ledger.HasOtherVersion;
+                await (copies ? CopyPageAsync(ct) : FollowAsync(ct)).ConfigureAwait(false);
             }
         }
         catch (Exception exception)
@@ -72,7 +69,7 @@ internal sealed class SubscriptionTerm<
         byte[]? last = [];
         try
         {
-            if (done.CopiedThrough is { } after)
+            if (done.CopiedThrough is { } after && !ledger.HasOtherVersion)
             {
                 (puts, last) = await reader.ReadPageAsync(done.Revision, after, ct).ConfigureAwait(false);
             }
@@ -88,7 +85,9 @@ internal sealed class SubscriptionTerm<
             return;
         }
 
-        SubscriptionProgress next = last is null ? new(done.Revision, null) : done with { CopiedThrough = last };
+        // Only now, so that a version which cannot read the map leaves no copy behind for the other one to send.
+        ledger.StartCopyForVersion();
+        SubscriptionProgress next = last is null ? new(done.Revision, null) : ledger.Done with { CopiedThrough = last };
         await DeliverAsync(puts, next, ct).ConfigureAwait(false);
     }
 

@@ -98,7 +98,7 @@ internal sealed class RefactoringTests
             await feeding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        /// <summary>Moves the clock, because an older release gives way for a while before it feeds the target.</summary>
+        /// <summary>Moves the clock, so that the lease of a process that has stopped ends.</summary>
         private Task AdvanceUntilAsync(Func<bool> condition) =>
             Wait.UntilAsync(async () =>
             {

@@ -3,7 +3,6 @@ using System.Text.Json.Serialization;
 using Loom.Core.Model;
 using Loom.Core.Records;
 using Loom.Core.Shapes;
-using Loom.Core.Subscriptions;
 using Loom.Testing;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -161,17 +160,6 @@ internal sealed class ShapeTests
             () => map.UpdateAsync(1, old => old + 5),
             ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contains("Language")
         );
-    }
-
-    [Test]
-    [Needs(Need.OwnStore)]
-    public void A_new_computed_property_starts_a_copy_of_a_subscription()
-    {
-        Assert.That(Fed<WithComputed>().NeedsCopyAfter(Fed<Account>()), Is.True);
-        Assert.That(Fed<WithComputed>().NeedsCopyAfter(FedType.Read(Fed<WithComputed>().Write())!), Is.False);
-
-        static FedType Fed<T>() =>
-            FedType.Of(1, new(KeyShapes.Of(typeof(int)), new() { [1] = ((IHasShape)LoomSerializer.Json<T>()).Shape }));
     }
 
     [Test]

@@ -31,7 +31,7 @@ internal sealed class DeploymentTests : IAsyncDisposable
     public ValueTask DisposeAsync() => store.DisposeAsync();
 
     [Test]
-    public async Task A_new_member_reaches_all_rows_with_one_copy_although_old_and_new_servers_take_turns()
+    public async Task A_new_version_reaches_all_rows_with_one_copy_although_old_and_new_servers_take_turns()
     {
         await Map<Post>().PutAsync(1, new("a"));
         await using IAsyncDisposable old = Run(Map<Post>());
@@ -43,7 +43,7 @@ internal sealed class DeploymentTests : IAsyncDisposable
 
         int calls = 0;
         target.Before = _ => ++calls % 3 == 0 ? Task.CompletedTask : throw new IOException("The database is away.");
-        await using IAsyncDisposable deployed = Run(Map<WithLanguage>());
+        await using IAsyncDisposable deployed = Run(Map<WithLanguage>(), version: 2);
 
         await RowsAsync(new WithLanguage("a"), new WithLanguage("c"));
         Assert.That(target.Batches.Count(batch => batch.Changes.Count == 0), Is.EqualTo(2), "copies that have started");
@@ -51,22 +51,66 @@ internal sealed class DeploymentTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task After_a_rollback_old_servers_take_over_and_the_next_deployment_fixes_their_rows()
+    public async Task A_changed_class_sends_only_the_changes_and_none_without_its_new_member()
     {
         await Map<Post>().PutAsync(1, new("a"));
-        await FeedAsync(Map<WithLanguage>(), new WithLanguage("a"));
+        await using (Run(Map<Post>()))
+        {
+            await RowsAsync(new Post("a"));
+            await Map<WithLanguage>().PutAsync(2, new("b", "de"));
+            await ErrorAsync("'Language'");
+        }
+
+        await FeedAsync(Map<WithLanguage>(), new Post("a"), new WithLanguage("b", "de"));
+        LoomMap<int, string> titles = Map<string>();
+        titles.SetVersion(2);
+        titles.ReadVersion(1, LoomSerializer.Json<WithLanguage>(), post => post.Title);
+        await titles.PutAsync(3, "c");
+        await FeedAsync(titles, new Post("a"), new WithLanguage("b", "de"), "c");
+
+        Assert.That(target.Copies, Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_rollback_and_the_next_deployment_each_cost_one_copy_and_lose_no_change()
+    {
+        await Map<Post>().PutAsync(1, new("a"));
+        await FeedVersionAsync(2, Map<WithLanguage>(), new WithLanguage("a"));
         await Map<Post>().PutAsync(2, new("b"));
+        await Map<Post>().PutAsync(2, new("c"));
 
         await using (await RollBackAsync(Map<Post>()))
         {
-            await RowsAsync(new WithLanguage("a"), new Post("b"));
+            await RowsAsync(new Post("a"), new Post("c"));
             await Map<WithLanguage>().PutAsync(1, new("a", "de"));
-            await ErrorAsync("as after a rollback");
+            await ErrorAsync("'Language'");
             time.Advance(TimeSpan.FromMinutes(5));
             await Wait.UntilAsync(() => store.Subscriptions() is [{ LagSeconds: >= 300, Error: not null }]);
         }
 
-        await FeedAsync(Map<WithLanguage>(), new WithLanguage("a", "de"), new WithLanguage("b"));
+        await FeedVersionAsync(2, Map<WithLanguage>(), new WithLanguage("a", "de"), new WithLanguage("c"));
+        object[] changes = [new Post("b"), new Post("c"), new WithLanguage("a", "de")];
+        Assert.That(target.Changes.Select(change => change.Value), Is.EqualTo(changes));
+        Assert.That(target.Copies, Has.Length.EqualTo(3));
+    }
+
+    [Test]
+    public async Task Rows_that_were_delivered_without_a_member_get_it_with_the_advised_version()
+    {
+        await Map<WithLanguage>().PutAsync(1, new("a", "de"));
+        await using (Run(Map<Post>()))
+        {
+            await ErrorAsync("raise the version of the subscription");
+        }
+
+        SubscriptionOptions options = Mirror<object>.Options();
+        options.IgnoresUnknownMembers = true;
+        await using (Run(Map<Post>(), options))
+        {
+            await RowsAsync(new Post("a"));
+        }
+
+        await FeedVersionAsync(2, Map<WithLanguage>(), new WithLanguage("a", "de"));
     }
 
     [Test]
@@ -92,20 +136,6 @@ internal sealed class DeploymentTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_removed_member_needs_no_copy_and_comes_back_with_a_rollback()
-    {
-        await Map<WithLanguage>().PutAsync(1, new("a", "de"));
-        await FeedAsync(Map<WithLanguage>(), new WithLanguage("a", "de"));
-        await Map<WithoutLanguage>().UpdateAsync(1, _ => new("b"));
-        await FeedAsync(Map<WithoutLanguage>(), new WithoutLanguage("b"));
-        Assert.That(target.Copies, Has.Length.EqualTo(1));
-
-        await using IAsyncDisposable old = await RollBackAsync(Map<WithLanguage>());
-
-        await RowsAsync(new WithLanguage("b", "de"));
-    }
-
-    [Test]
     public async Task A_target_never_has_dozens_beside_pieces_and_is_not_cleared_by_a_process_that_cannot_fill_it()
     {
         LoomMap<int, int> dozens = Map<int>();
@@ -113,14 +143,14 @@ internal sealed class DeploymentTests : IAsyncDisposable
         pieces.SetVersion(2, (_, bytes) => 12 * JsonElement.Parse(bytes.Span).GetInt32());
         await dozens.PutAsync(1, 2);
         await FeedAsync(dozens, 2);
-        await FeedAsync(pieces, 24);
+        await FeedVersionAsync(2, pieces, 24);
         await using (await RollBackAsync(dozens))
         {
             await RowsAsync(2);
         }
 
         await pieces.PutAsync(2, 5);
-        await FeedAsync(pieces, 24, 5);
+        await FeedVersionAsync(2, pieces, 24, 5);
         await using IAsyncDisposable old = await RollBackAsync(dozens);
 
         await ErrorAsync("has version 2");
@@ -128,7 +158,39 @@ internal sealed class DeploymentTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Rows_that_were_fed_as_their_base_class_are_copied_when_the_derived_type_is_known()
+    public async Task A_version_that_cannot_read_the_map_costs_the_other_one_no_copy()
+    {
+        await Map<WithLanguage>().PutAsync(1, new("a", "de"));
+        await FeedAsync(Map<WithLanguage>(), new WithLanguage("a", "de"));
+        await using (Run(Map<Post>(), version: 2))
+        {
+            await ErrorAsync("'Language'");
+        }
+
+        await Map<WithLanguage>().PutAsync(1, new("b", "de"));
+        await FeedAsync(Map<WithLanguage>(), new WithLanguage("b", "de"));
+
+        Assert.That(target.Copies, Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_new_version_begins_an_unfinished_copy_again()
+    {
+        await Map<int>().PutAsync(1, 1);
+        target.Before = batch => batch.EndsCopy ? throw new IOException("The database is away.") : Task.CompletedTask;
+        await using (Run(Map<int>()))
+        {
+            await ErrorAsync(nameof(IOException));
+        }
+
+        target.Before = _ => Task.CompletedTask;
+        await FeedVersionAsync(2, Map<int>(), 1);
+
+        Assert.That(target.Copies, Is.EqualTo(["The version of the subscription has changed from 1 to 2."]));
+    }
+
+    [Test]
+    public async Task Rows_that_were_fed_as_their_base_class_are_copied_by_the_version_that_knows_the_derived_type()
     {
         await Map<Article>().PutAsync(1, new Review("a", 5));
         SubscriptionOptions options = Mirror<object>.Options();
@@ -138,14 +200,14 @@ internal sealed class DeploymentTests : IAsyncDisposable
             await RowsAsync(new Post("a"));
         }
 
-        await FeedAsync(Map<Article>(), new Review("a", 5));
+        await FeedVersionAsync(2, Map<Article>(), new Review("a", 5));
     }
 
     [Test]
     public async Task A_server_that_gives_way_does_not_hide_the_error_of_the_newer_one()
     {
         target.Before = _ => throw new IOException("The column is missing.");
-        await using (Run(Map<WithLanguage>()))
+        await using (Run(Map<WithLanguage>(), version: 2))
         {
             await ErrorAsync(nameof(IOException));
         }
@@ -248,12 +310,14 @@ internal sealed class DeploymentTests : IAsyncDisposable
 
     private LoomMap<int, T> Map<T>() => store.Map<int, T>("m");
 
-    private IAsyncDisposable Run<T>(LoomMap<int, T> map, SubscriptionOptions? options = null) =>
-        target.Run(map, value => value!, options);
+    private IAsyncDisposable Run<T>(LoomMap<int, T> map, SubscriptionOptions? options = null, int version = 1) =>
+        target.Run(map, value => value!, options, version);
 
-    private async Task FeedAsync<T>(LoomMap<int, T> map, params object[] rows)
+    private Task FeedAsync<T>(LoomMap<int, T> map, params object[] rows) => FeedVersionAsync(1, map, rows);
+
+    private async Task FeedVersionAsync<T>(int version, LoomMap<int, T> map, params object[] rows)
     {
-        await using IAsyncDisposable running = Run(map);
+        await using IAsyncDisposable running = Run(map, version: version);
         await RowsAsync(rows);
     }
 
