@@ -2,6 +2,7 @@ using Loom;
 using Loom.AspNetCore.Mapping;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Options;
 
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
 namespace Microsoft.Extensions.DependencyInjection;
@@ -12,7 +13,7 @@ public static class LoomClientEndpointExtensions
     /// <summary>
     /// Chooses the endpoint of Kestrel on which <c>MapLoom</c> serves this store. The endpoint takes gRPC and HTTP/1.1
     /// on one port, with or without TLS. Its address is the setting <c>Kestrel:Endpoints:NAME:Url</c>, without which
-    /// the host does not start. The member advertises that address, unless
+    /// only a host on a test store starts. The member advertises that address, unless
     /// <see cref="LoomOptions.AdvertiseClientUrls"/> is set.
     /// </summary>
     /// <param name="loom">The builder that <c>AddLoom</c> or <c>AddKeyedLoom</c> returned.</param>
@@ -29,7 +30,7 @@ public static class LoomClientEndpointExtensions
         loom.Services.AddOptions<LoomOptions>(endpoint.Key).PostConfigure<IConfiguration>(endpoint.Advertise);
 
         // This runs after the application's own settings, which may replace Kestrel's loader of endpoints.
-        loom.Services.AddOptions<KestrelServerOptions>().PostConfigure<IConfiguration>(endpoint.Configure);
+        loom.Services.AddOptions<KestrelServerOptions>().PostConfigure<IConfiguration, IOptionsMonitor<LoomOptions>>(endpoint.Configure);
         loom.Services.AddKeyedSingleton(endpoint.Key, (provider, _) => new HostedApi(provider, endpoint));
         loom.Services.AddSingleton<IHostedService>(provider => new EndpointService(provider, endpoint));
         return loom;

@@ -16,7 +16,8 @@ public static class LoomTestServiceCollectionExtensions
     /// The services of the host, after <c>AddLoom</c>, for example in <c>ConfigureTestServices</c>.
     /// </param>
     /// <param name="store">
-    /// The test store, which several hosts may share. Its options apply, and not those of the host.
+    /// The test store, which several hosts may share. Its options apply, and not those of the host. So the host needs
+    /// no name in its <c>InitialCluster</c>, and no address for its client endpoint.
     /// </param>
     /// <param name="name">The name of a keyed store, or null for the store of <c>AddLoom</c>.</param>
     /// <exception cref="InvalidOperationException"><c>AddLoom</c> was not called before.</exception>
@@ -74,7 +75,9 @@ public static class LoomTestServiceCollectionExtensions
             ),
         };
         services[services.IndexOf(added)] = timed;
-        return services.PostConfigure<LoomOptions>(name ?? "", options => options.TestReplica = process.Replica);
+
+        // No PostConfigure, because that of a client endpoint must already see this.
+        return services.Configure<LoomOptions>(name ?? "", options => options.TestReplica = process.Replica);
     }
 
     /// <summary>

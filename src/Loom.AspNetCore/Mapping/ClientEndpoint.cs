@@ -106,7 +106,13 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
 
     public void Advertise(LoomOptions options, IConfiguration configuration)
     {
-        BindingAddress address = BindingAddress.Parse(Url(configuration));
+        if (UrlIn(configuration) is not { } url)
+        {
+            RequireTestStore(options);
+            return;
+        }
+
+        BindingAddress address = BindingAddress.Parse(url);
         if (options.AdvertiseClientUrls.Count > 0 || address.IsUnixPipe || address.IsNamedPipe || address.Port == 0)
         {
             return;
@@ -117,9 +123,14 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
         options.AdvertiseClientUrls = [$"{address.Scheme.ToLowerInvariant()}://{host}:{address.Port}"];
     }
 
-    public void Configure(KestrelServerOptions kestrel, IConfiguration configuration)
+    public void Configure(KestrelServerOptions kestrel, IConfiguration configuration, IOptionsMonitor<LoomOptions> stores)
     {
-        _ = Url(configuration);
+        if (UrlIn(configuration) is null)
+        {
+            RequireTestStore(stores.Get(Key));
+            return;
+        }
+
         (kestrel.ConfigurationLoader ?? kestrel.Configure(configuration.GetSection("Kestrel"))).Endpoint(name, Use);
 
         // Kestrel has only one selector for the whole server, so the application's own choice takes precedence.
@@ -153,13 +164,20 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
             ? Source.ThisMachine
             : Source.OtherMachine;
 
-    private string Url(IConfiguration configuration) =>
-        configuration[$"Kestrel:Endpoints:{name}:Url"] is { Length: > 0 } url
-            ? url
-            : throw new InvalidOperationException(
+    private string? UrlIn(IConfiguration configuration) =>
+        configuration[$"Kestrel:Endpoints:{name}:Url"] is { Length: > 0 } url ? url : null;
+
+    /// <summary>Only a host on a test store may lack the address. Its routes then match no connection.</summary>
+    private void RequireTestStore(LoomOptions options)
+    {
+        if (options.TestReplica is null)
+        {
+            throw new InvalidOperationException(
                 $"The client endpoint '{name}' has no address. Set Kestrel:Endpoints:{name}:Url, for example to http://127.0.0.1:2379. "
                     + "List the application's own endpoints there too: Kestrel then ignores --urls and ASPNETCORE_URLS."
             );
+        }
+    }
 
     private void Use(EndpointConfiguration endpoint)
     {

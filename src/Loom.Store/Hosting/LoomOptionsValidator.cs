@@ -1,4 +1,5 @@
 using Loom.Store.Backups;
+using Loom.Store.Model;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
@@ -10,7 +11,11 @@ internal sealed class LoomOptionsValidator(IHostEnvironment? environment = null)
 {
     public ValidateOptionsResult Validate(string? name, LoomOptions options)
     {
-        List<string> errors = [.. options.Errors(), .. BackupSettings.Errors(options)];
+        // A host on a test store is no member. It lacks the settings that each server gets for itself, such as its name,
+        // so only single values are checked, and not whether they fit together.
+        List<string> errors = options.TestReplica is null
+            ? [.. options.Errors(), .. BackupSettings.Errors(options)]
+            : [.. StoreOptionTable.All.SelectMany(row => row.Errors(options))];
         bool namesNoCluster =
             options is { SingleMember: false, InitialCluster.Count: 0, Seeds.Count: 0, TestReplica: null };
         if (namesNoCluster && environment is not null && !environment.IsDevelopment())
