@@ -7,11 +7,13 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Core.Hosting;
 
 /// <summary>
-/// Checks the classes of the maps that a host has declared on one store, and then runs an <see cref="IndexDeployment"/> for each.
+/// Checks the classes and the new indexes of the maps that a host has declared on one store, and then runs an
+/// <see cref="IndexDeployment"/> for each.
 /// </summary>
 /// <remarks>
-/// A class that does not fit fails the host's start, so that a rolling deployment halts at its first server. But a host must also
-/// start without a quorum, which it may be needed for. So the start waits only briefly, and a later refusal stops the host.
+/// A class that does not fit, or an index that could never serve, fails the host's start, so that a rolling deployment halts at its
+/// first server. But a host must also start without a quorum, which it may be needed for. So the start waits only briefly, and a
+/// later refusal stops the host.
 /// </remarks>
 internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> maps, Task opened, ILoggerFactory? logs)
     : BackgroundService
@@ -33,7 +35,7 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
         brief.CancelAfter(MaxStartDelay);
         try
         {
-            await CheckShapesAsync(brief.Token).ConfigureAwait(false);
+            await CheckAsync(brief.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -47,9 +49,8 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
     {
         try
         {
-            await CheckShapesAsync(stoppingToken).ConfigureAwait(false);
-            await Task.WhenAll(maps.Select(map => new IndexDeployment(store, map, log).RunAsync(stoppingToken)))
-                .ConfigureAwait(false);
+            await CheckAsync(stoppingToken).ConfigureAwait(false);
+            await Task.WhenAll(maps.Select(map => DeploymentOf(map).RunAsync(stoppingToken))).ConfigureAwait(false);
         }
         catch (Exception) when (stoppingToken.IsCancellationRequested)
         {
@@ -57,12 +58,16 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
         }
     }
 
-    private async Task CheckShapesAsync(CancellationToken ct)
+    private IndexDeployment DeploymentOf(MapIndexes map) =>
+        new(store, map, log) { Modules = [.. maps.Where(other => other.Name == map.Name)] };
+
+    private async Task CheckAsync(CancellationToken ct)
     {
         if (!isChecked)
         {
             await opened.WaitAsync(ct).ConfigureAwait(false);
             await Task.WhenAll(maps.Select(map => CheckShapeAsync(map, ct))).ConfigureAwait(false);
+            await IndexAdmission.RequireAsync(store, maps, ct).ConfigureAwait(false);
             isChecked = true;
         }
     }

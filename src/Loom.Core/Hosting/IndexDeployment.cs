@@ -25,6 +25,9 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
     // They are watched while the host runs, because one late call of an old server defines its index again.
     private HashSet<string>? retired;
 
+    /// <summary>All classes that the host has declared for this map. An index that one of them has is never dropped.</summary>
+    public IReadOnlyList<MapIndexes> Modules { get; init; } = [];
+
     /// <summary>Works while an index is unfinished or must be watched. It logs errors and retries, and throws only after the token is cancelled.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -100,7 +103,7 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
             }
         }
 
-        return [.. stored.Where(map.Retires).Select(old => old.Id)];
+        return [.. stored.Where(map.Retires).Select(old => old.Id).Where(id => !Modules.Any(module => module.Has(id)))];
     }
 
     /// <summary>Checks one index, and logs what is wrong with it. Returns true once it is built and this process may query it.</summary>
@@ -121,6 +124,11 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
             return false;
         }
 
+        if (state.UnknownRecords > 0)
+        {
+            await LogUnknownValueAsync(own, ct).ConfigureAwait(false);
+        }
+
         if (await Duplicates.FindAsync(store, map.Keys, state, ct).ConfigureAwait(false) is { Count: > 0 } groups)
         {
             log?.LogError(
@@ -136,6 +144,25 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
         }
 
         return true;
+    }
+
+    /// <summary>Logs the error that each query of the index gets. It needs no note, because the catalog counts such records.</summary>
+    private async Task LogUnknownValueAsync(IndexLayout own, CancellationToken ct)
+    {
+        try
+        {
+            await IndexView.RequireKnownValuesAsync(new(store), map, own, at: default, ct).ConfigureAwait(false);
+        }
+        catch (LoomException error) when (error.Code == LoomErrorCode.IndexNotBuilt)
+        {
+            log?.LogError(
+                StoreEvents.IndexNotBuilt,
+                "Each query of the index {Index} of the map {Map} fails: {Message}",
+                own.Name,
+                map.Name,
+                error.Text
+            );
+        }
     }
 
     private async Task ReportAsync(IndexLayout own, string mismatch, CancellationToken ct)

@@ -17,8 +17,12 @@ public sealed partial class LoomBuilder
     /// default.
     /// </summary>
     /// <remarks>
-    /// Servers of two versions may run side by side, and each has right results from its own indexes. An index stays
-    /// until you replace it under its name, or call <c>RemoveIndex</c>.
+    /// <para>Servers of two versions may run side by side, and each has right results from its own indexes. An index
+    /// stays until you replace it under its name, or call <c>RemoveIndex</c>.</para>
+    /// <para>Several classes may declare the same map, as the modules of one application do. They behave as separate
+    /// services would, and none drops an index that another one declares.</para>
+    /// <para>The host does not start if the class does not fit the stored records (ShapeMismatch), or if a new index
+    /// could never serve a query (IndexNotBuilt).</para>
     /// </remarks>
     /// <typeparam name="TMap">
     /// Your class, which derives from <see cref="LoomMap{TKey, TValue}"/> and adds its indexes in its constructor. That
@@ -72,10 +76,6 @@ public sealed partial class LoomBuilder
     private DeclaredMaps Maintain(IServiceProvider provider, string key)
     {
         MapIndexes[] maps = [.. provider.GetKeyedServices<ILoomMap>(key).Select(map => map.Indexes)];
-        return maps.GroupBy(map => map.Name).FirstOrDefault(same => same.Count() > 1) is { } twice
-            ? throw new InvalidOperationException(
-                $"The map '{twice.Key}' is declared twice. Declare it once, with all its indexes, or give one of the maps another name."
-            )
-            : new DeclaredMaps(GetStore(provider), maps, OpenedOf(provider), provider.GetService<ILoggerFactory>());
+        return new DeclaredMaps(GetStore(provider), maps, OpenedOf(provider), provider.GetService<ILoggerFactory>());
     }
 }

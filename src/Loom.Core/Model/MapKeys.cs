@@ -23,6 +23,7 @@ internal enum MapPart
 /// NAME/r/ID                  a record; ID is its key as text
 /// NAME/.version              says whether a write must read the old record first
 /// NAME/.updates/UPDATE       how far the call of UpdateInStepsAsync with this name has come
+/// NAME/.INDEX/.dropped       exists once a deployment has dropped that index
 /// NAME/~fill/SLOT/ID         a fill key, which only the store writes; its value is empty
 /// NAME/i/INDEX/VALUE 00 ID   the position of an entry; INDEX is IndexDefinition.Id
 /// </code>
@@ -67,6 +68,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     /// <summary>Returns whether a key has the form of the state of an update with a name.</summary>
     public static bool IsUpdate(ReadOnlySpan<byte> key) =>
         key[..(key.LastIndexOf((byte)'/') + 1)].EndsWith(UpdatesMark) && PartOf(key, out _) == MapPart.None;
+    /// <summary>Returns the key which shows that the map once had an index, so that a rollback may bring that back.</summary>
+    public byte[] Dropped(string index) => Join(Bytes.Strict.GetBytes($"/.{index}/.dropped"));
 
     /// <summary>
     /// Returns the role that a key would have in a map, by its shape alone. No map's name has a part r, i or ~fill,

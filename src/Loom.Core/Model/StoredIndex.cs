@@ -8,6 +8,9 @@ namespace Loom.Core.Model;
 /// <param name="Definition">Its definition.</param>
 internal sealed record StoredIndex(string Id, IndexDefinition Definition)
 {
+    /// <summary>The max number of indexes that the store keeps for one map, of all applications together.</summary>
+    public const int MaxOfMap = 64;
+
     [JsonIgnore]
     public string Name => Definition.Name;
 

@@ -148,15 +148,29 @@ internal sealed class IndexBuilds(
 
         if (page.Next is null)
         {
-            log.LogInformation(
-                StoreEvents.IndexBuilt,
-                "The index {Index} of the map {Map} is built.",
-                index.Definition.Name,
-                PrintableKey.Escape(index.Map.Name)
-            );
+            LogEnd(index);
         }
 
         return true;
+    }
+
+    private void LogEnd(CatalogIndex index)
+    {
+        string map = PrintableKey.Escape(index.Map.Name);
+        long unknown = index.Entries!.Count(MapKeys.UnknownValue.Span, machine.Current.Revision);
+        if (unknown == 0)
+        {
+            log.LogInformation(StoreEvents.IndexBuilt, "The index {Index} of the map {Map} is built.", index.Definition.Name, map);
+            return;
+        }
+
+        log.LogError(
+            StoreEvents.IndexNotBuilt,
+            "The build of the index {Index} of the map {Map} has ended, but each query of it fails, because it has no value for {Count} records. The error of a query names one of them, and says how to correct it.",
+            index.Definition.Name,
+            map,
+            unknown
+        );
     }
 
     private static bool NeedsOperator(LoomErrorCode code) =>

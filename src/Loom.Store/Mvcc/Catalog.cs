@@ -10,7 +10,7 @@ namespace Loom.Store.Mvcc;
 internal sealed class Catalog
 {
     /// <summary>The max number of a map's indexes. One version of an application has 16, and several may run.</summary>
-    public const int MaxIndexesOfMap = 64;
+    public const int MaxIndexesOfMap = StoredIndex.MaxOfMap;
 
     /// <summary>
     /// The max size of the indexes, and also of the shapes, because each checkpoint holds the whole catalog. It allows about

@@ -221,29 +221,41 @@ internal sealed class DeclaredMapTests
     {
         await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), Both);
+        await test.Store.CommitAsync(t =>
+            Enumerable.Range(-150, 300).ToList().ForEach(key => t.Put(old.Users, key, new User($"u{key}", 20)))
+        );
         await old.Users.PutAsync(1, new User("ann", 1));
         await Wait.UntilAsync(() => IndexesOf(test.Store).All(index => index.VerifiedVersion == 1));
 
-        await using Application next = await StartAsync(test.StartProcess(), users =>
-        {
-            users.SetVersion(2, (_, bytes) => LoomSerializer.Json<User>().Deserialize(bytes) with { Age = 12 });
-            Both(users);
-        });
+        // The record lies in the middle of the map, where the start of a host does not look.
+        await using Application next = await StartAsync(test.StartProcess(), Upgraded);
         await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is not null);
         await Assert.ThatAsync(() => next.Users.ByAge.EqualTo(12).KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
         Assert.That(await old.Users.ByAge.EqualTo(1).KeysAsync(), Is.EqualTo([1]));
 
+        // A restart is not refused, although it would now find such a record at once.
+        await old.Users.PutAsync(-150, new User("bob", 2));
+        await using Application restarted = await StartAsync(test.StartProcess(), Upgraded);
+        await restarted.Users.UpdateAsync(-150, user => user! with { Age = 20 });
         await next.Users.UpdateAsync(1, user => user);
+        await Wait.UntilAsync(() => next.Users.Layout.Indexes.All.All(index => index.Mismatch is null));
         await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is null);
         Assert.That(await next.Users.ByAge.EqualTo(12).KeysAsync(), Is.EqualTo([1]));
+
+        static void Upgraded(Users users)
+        {
+            users.SetVersion(2);
+            users.ReadVersion(1, LoomSerializer.Json<User>(), user => user with { Age = Math.Max(12, user.Age) });
+            Both(users);
+        }
     }
 
     [Test]
-    public async Task A_map_is_declared_once()
+    public async Task A_class_is_declared_once_and_with_all_its_indexes()
     {
         await using SuiteStore test = new();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
-        LoomBuilder loom = builder.Services.AddLoom().AddMap<int, User>("users").AddMap<long, Item>("users");
+        LoomBuilder loom = builder.Services.AddLoom().AddMap<int, User>("users");
         Assert.That(() => loom.AddMap<int, User>("others"), Throws.InvalidOperationException);
         builder.Services.UseSuiteStore(test);
 
@@ -252,7 +264,6 @@ internal sealed class DeclaredMapTests
             () => host.Services.GetRequiredService<LoomMap<int, User>>().AddIndex("age", user => user.Age),
             Throws.InvalidOperationException
         );
-        Assert.That(() => host.StartAsync(), Throws.InvalidOperationException.With.Message.Contains("declared twice"));
     }
 
     private static void Both(Users users)

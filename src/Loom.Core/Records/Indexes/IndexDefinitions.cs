@@ -85,6 +85,10 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
         {
             Source = RangeSource.Index,
         });
+
+        // The mark comes first, so that a crash cannot leave a rollback whose index looks new, and might be refused.
+        TransactionReads.Enter(null);
+        await store.PutAsync(Keys.Dropped(old.Id), ReadOnlyMemory<byte>.Empty, LeaseId.None, ct).ConfigureAwait(false);
         return await ChangeAsync(conditions, [DropOf(old)], ct).ConfigureAwait(false);
     }
 

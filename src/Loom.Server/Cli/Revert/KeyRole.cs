@@ -52,6 +52,7 @@ internal static class KeyRoles
             var name when IdBlocks.IsCounter(name) => KeyRole.IdCounter,
             var name when Backlog.HasKey(name) || name.EndsWith("/.version"u8) => KeyRole.Mark,
             var name when MapKeys.IsUpdate(name) => KeyRole.Mark,
+            var name when name.EndsWith("/.dropped"u8) && MapKeys.PartOf(name, out _) == MapPart.None => KeyRole.Mark,
             var name when MapKeys.PartOf(name, out _) == MapPart.Fill => KeyRole.Fill,
             _ => KeyRole.Data,
         };
