@@ -30,7 +30,8 @@ public static class LoomClientEndpointExtensions
         loom.Services.AddOptions<LoomOptions>(endpoint.Key).PostConfigure<IConfiguration>(endpoint.Advertise);
 
         // This runs after the application's own settings, which may replace Kestrel's loader of endpoints.
-        loom.Services.AddOptions<KestrelServerOptions>().PostConfigure<IConfiguration, IOptionsMonitor<LoomOptions>>(endpoint.Configure);
+        loom.Services.AddOptions<KestrelServerOptions>()
+            .PostConfigure<IConfiguration, IOptionsMonitor<LoomOptions>>(endpoint.Configure);
         loom.Services.AddKeyedSingleton(endpoint.Key, (provider, _) => new HostedApi(provider, endpoint));
         loom.Services.AddSingleton<IHostedService>(provider => new EndpointService(provider, endpoint));
         return loom;

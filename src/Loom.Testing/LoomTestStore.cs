@@ -1,5 +1,3 @@
-using Loom.Core.Model;
-using Loom.Core.Shapes;
 using Loom.Testing.Cluster;
 
 namespace Loom.Testing;
@@ -12,7 +10,7 @@ namespace Loom.Testing;
 /// Nothing is durable: disposing of the store drops its data. It can store up to 1 GiB of writes, and then fails with
 /// an error that says so.
 /// </remarks>
-public sealed class LoomTestStore : IAsyncDisposable
+public sealed partial class LoomTestStore : IAsyncDisposable
 {
     private const string Datacenter = "default";
 
@@ -81,39 +79,6 @@ public sealed class LoomTestStore : IAsyncDisposable
     /// </exception>
     public Task RunJobsAsync(TimeSpan advance = default, CancellationToken cancellationToken = default) =>
         cluster.AdvanceAsync(advance, runsJobs: true, cancellationToken);
-
-    /// <summary>
-    /// Gives the maps of this store the shapes that they have in production. A class that production would refuse, as after the
-    /// rename of a property, then fails here too, with <see cref="LoomErrorCode.ShapeMismatch"/>. Call it before you use a map.
-    /// </summary>
-    /// <param name="path">A file with the output of <c>loom map shapes -o json</c>. It holds no records.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="FormatException">The file has no shapes, or something else.</exception>
-    /// <exception cref="InvalidOperationException">One of the maps has a shape already.</exception>
-    public async Task LoadShapesAsync(string path, CancellationToken cancellationToken = default)
-    {
-        string text = await File.ReadAllTextAsync(path, cancellationToken).ConfigureAwait(false);
-        (string Map, MapShape Shape)[] shapes = ShapeFile.Read(text)
-            ?? throw new FormatException(
-                $"{path} holds no shapes of maps. Nothing was loaded. Write it with: loom map shapes -o json"
-            );
-        foreach ((string map, _) in shapes)
-        {
-            if (Store.Range(StoredShape.Query(new MapKeys(map).Records)).TotalCount > 0)
-            {
-                throw new InvalidOperationException(
-                    $"The map '{map}' has a shape already. Nothing was loaded. Load the shapes before you use a map."
-                );
-            }
-        }
-
-        foreach ((string map, MapShape shape) in shapes)
-        {
-            await Store
-                .TransactAsync(StoredShape.Replace(new(map), old: default, shape.Write()), cancellationToken)
-                .ConfigureAwait(false);
-        }
-    }
 
     /// <summary>
     /// Simulates one more process of your application on this store, which the test can kill or pause.

@@ -123,7 +123,11 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
         options.AdvertiseClientUrls = [$"{address.Scheme.ToLowerInvariant()}://{host}:{address.Port}"];
     }
 
-    public void Configure(KestrelServerOptions kestrel, IConfiguration configuration, IOptionsMonitor<LoomOptions> stores)
+    public void Configure(
+        KestrelServerOptions kestrel,
+        IConfiguration configuration,
+        IOptionsMonitor<LoomOptions> stores
+    )
     {
         if (UrlIn(configuration) is null)
         {

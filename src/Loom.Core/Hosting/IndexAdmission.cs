@@ -39,7 +39,8 @@ internal sealed class IndexAdmission(ILoomStore store, MapIndexes map)
         CancellationToken ct
     )
     {
-        List<string>[] reasons = await Task.WhenAll(all.Select(one => RunAsync(() => step(one), ct))).ConfigureAwait(false);
+        List<string>[] reasons = await Task.WhenAll(all.Select(one => RunAsync(() => step(one), ct)))
+            .ConfigureAwait(false);
         string text = string.Join('\n', reasons.SelectMany(lines => lines));
         if (text.Length > 0)
         {
@@ -56,7 +57,11 @@ internal sealed class IndexAdmission(ILoomStore store, MapIndexes map)
         try
         {
             return await Retries
-                .RunAsync<List<string>>(() => new(step()), (error, _) => error.MayRetryIfIdempotent ? RetryAfter : null, ct)
+                .RunAsync<List<string>>(
+                    () => new(step()),
+                    (error, _) => error.MayRetryIfIdempotent ? RetryAfter : null,
+                    ct
+                )
                 .ConfigureAwait(false);
         }
         catch (Exception error) when (error is LoomException or ObjectDisposedException)
@@ -108,7 +113,8 @@ internal sealed class IndexAdmission(ILoomStore store, MapIndexes map)
     {
         if (known is null)
         {
-            return await store.GetAsync(map.Keys.Dropped(own.Id), ReadConsistency.Local, ct).ConfigureAwait(false) is null;
+            return await store.GetAsync(map.Keys.Dropped(own.Id), ReadConsistency.Local, ct).ConfigureAwait(false)
+                is null;
         }
 
         if (map.Version <= Math.Max(1, known.VerifiedVersion) || known.Problem is not null)
@@ -151,7 +157,8 @@ internal sealed class IndexAdmission(ILoomStore store, MapIndexes map)
             {
                 return IndexAdvice.NotStored(map, own, record);
             }
-            catch (LoomException error) when (error.Code is LoomErrorCode.IndexNotBuilt or LoomErrorCode.RequestTooLarge)
+            catch (LoomException error)
+                when (error.Code is LoomErrorCode.IndexNotBuilt or LoomErrorCode.RequestTooLarge)
             {
                 return IndexAdvice.CannotHold(map, own, error);
             }

@@ -25,6 +25,8 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     private volatile Tuple<ILoomStore, ShapeCheck>? last;
     private volatile SeenShape seenWithoutCheck = new(default, UnknownMembers.NotListed);
 
+    public bool IsEnabled => isEnabled;
+
     /// <summary>Returns the shape of the map object's own classes.</summary>
     public MapShape Describe() => describe().ToShape();
 

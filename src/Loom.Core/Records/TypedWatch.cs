@@ -85,7 +85,8 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
                 }
 
                 Revision revision = batch.Events[i].KeyValue.ModRevision;
-                bool endsTransaction = i + 1 == batch.Events.Count || batch.Events[i + 1].KeyValue.ModRevision != revision;
+                bool endsTransaction =
+                    i + 1 == batch.Events.Count || batch.Events[i + 1].KeyValue.ModRevision != revision;
                 if (endsTransaction && changes.Count > 0)
                 {
                     yield return new() { Revision = revision, Changes = changes };

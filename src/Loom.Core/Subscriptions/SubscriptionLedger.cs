@@ -157,7 +157,12 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
     public async Task<string> OfferAsync(SubscriptionProgress next)
     {
         string position = string.Create(CultureInfo.InvariantCulture, $"{next.Revision}-{RandomId.Next():x16}");
-        state = state with { Offered = next with { Position = position }, Version = process.Version, GivenWaySince = null };
+        state = state with
+        {
+            Offered = next with { Position = position },
+            Version = process.Version,
+            GivenWaySince = null,
+        };
         await SaveAsync().ConfigureAwait(false);
         if (next.CopyReason is not null)
         {

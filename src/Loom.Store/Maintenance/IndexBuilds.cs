@@ -160,7 +160,12 @@ internal sealed class IndexBuilds(
         long unknown = index.Entries!.Count(MapKeys.UnknownValue.Span, machine.Current.Revision);
         if (unknown == 0)
         {
-            log.LogInformation(StoreEvents.IndexBuilt, "The index {Index} of the map {Map} is built.", index.Definition.Name, map);
+            log.LogInformation(
+                StoreEvents.IndexBuilt,
+                "The index {Index} of the map {Map} is built.",
+                index.Definition.Name,
+                map
+            );
             return;
         }
 

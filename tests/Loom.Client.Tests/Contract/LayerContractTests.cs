@@ -126,7 +126,9 @@ internal sealed class LayerContractTests : ContractFixture
         Assert.That(await orders.All().SumAsync(order => order.Total), Is.EqualTo(7));
         Assert.That(await orders.GetAsync(2), Is.EqualTo(new Order("bob", 4)));
         Assert.That(
-            (await FirstAsync(orders.WatchAsync(first).SelectMany(one => one.Changes), 3)).Select(change => change.Value!.Customer),
+            (await FirstAsync(orders.WatchAsync(first).SelectMany(one => one.Changes), 3)).Select(change =>
+                change.Value!.Customer
+            ),
             Is.EqualTo(["ann", "bob", "cay"])
         );
     }

@@ -41,7 +41,9 @@ internal sealed class DeploymentTests
         ILoomStore store = SuiteStore.Open();
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(2));
         LoomMap<int, Old> oldest = new(store, "m");
-        await using IAsyncEnumerator<LoomChangeSet<int, Old>> watch = oldest.WatchAsync(limit.Token).GetAsyncEnumerator();
+        await using IAsyncEnumerator<LoomChangeSet<int, Old>> watch = oldest
+            .WatchAsync(limit.Token)
+            .GetAsyncEnumerator();
         for (int key = 0; key < Keys; key++)
         {
             await oldest.PutAsync(key, new Old(0, new(0), new() { ["a"] = new(0) }, [new(-1)]));

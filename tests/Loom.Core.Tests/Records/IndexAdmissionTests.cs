@@ -100,7 +100,11 @@ internal sealed class IndexAdmissionTests
             await new IndexDefinitions(test.Store, former.Layout.Indexes).DefineMissingAsync(default);
         }
 
-        await RequireRefusedAsync(test.StartProcess().Store, ByAge, Does.Contain("65 indexes").And.Contain("DropIndexAsync"));
+        await RequireRefusedAsync(
+            test.StartProcess().Store,
+            ByAge,
+            Does.Contain("65 indexes").And.Contain("DropIndexAsync")
+        );
         await test.Store.Map<int, User>("users").DropIndexAsync("unused7");
 
         await using Application next = await StartAsync(test.StartProcess(), ByAge);
@@ -119,7 +123,10 @@ internal sealed class IndexAdmissionTests
         await store.Auth.GrantRoleAsync("root", "root");
         await store.Auth.AddUserAsync("reports", "another password");
         await store.Auth.AddRoleAsync("readers");
-        await store.Auth.GrantPermissionAsync("readers", new Permission(PermissionKind.Read, KeyRange.Prefix("users/")));
+        await store.Auth.GrantPermissionAsync(
+            "readers",
+            new Permission(PermissionKind.Read, KeyRange.Prefix("users/"))
+        );
         await store.Auth.GrantRoleAsync("reports", "readers");
         await store.Auth.EnableAsync();
         ILoomStore reader = store.As(LoomIdentity.FromUser("reports"));
@@ -176,7 +183,10 @@ internal sealed class IndexAdmissionTests
         Assert.That(await addresses.ByEmail.EqualTo("anna").KeysAsync(), Is.EqualTo([1]));
         Assert.That((await all.ByEmail.EqualTo("Anna").FirstOrDefaultAsync())?.Value, Is.EqualTo(new User("Anna", 1)));
         await host.StopAsync();
-        Assert.That(test.Store.RawKeys().Where(key => key.EndsWith("/.dropped", StringComparison.Ordinal)), Has.All.Contains("zip"));
+        Assert.That(
+            test.Store.RawKeys().Where(key => key.EndsWith("/.dropped", StringComparison.Ordinal)),
+            Has.All.Contains("zip")
+        );
     }
 
     private static void ByAge(Users users) => users.ByAge = users.AddIndex("age", user => user.Age);
@@ -210,7 +220,11 @@ internal sealed class IndexAdmissionTests
             try
             {
                 await host.StartAsync();
-                await host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Single().ExecuteTask!.WaitAsync(Wait.Timeout);
+                await host
+                    .Services.GetServices<IHostedService>()
+                    .OfType<BackgroundService>()
+                    .Single()
+                    .ExecuteTask!.WaitAsync(Wait.Timeout);
                 return null;
             }
             catch (LoomException error)

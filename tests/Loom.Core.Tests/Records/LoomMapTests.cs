@@ -209,7 +209,10 @@ internal sealed class LoomMapTests
         LoomChange<int, string>[][] expected =
         [
             [new(WatchEventKind.Put, 1, large, null, put)],
-            [new(WatchEventKind.Delete, 1, null, new(1, large, put), both), new(WatchEventKind.Put, 2, "b", null, both)],
+            [
+                new(WatchEventKind.Delete, 1, null, new(1, large, put), both),
+                new(WatchEventKind.Put, 2, "b", null, both),
+            ],
         ];
         foreach (LoomChange<int, string>[] transaction in expected)
         {
@@ -242,7 +245,12 @@ internal sealed class LoomMapTests
             from = transaction.Revision.Next;
         }
 
-        int[][] expected = [[1, 2, 3], [4], [5, 6]];
+        int[][] expected =
+        [
+            [1, 2, 3],
+            [4],
+            [5, 6],
+        ];
         Assert.That(seen, Is.EqualTo(expected));
     }
 

@@ -27,7 +27,10 @@ internal sealed class MapVersionTests
         await using IAsyncEnumerator<LoomChangeSet<int, User>> watch = map.WatchAsync(at).GetAsyncEnumerator();
         await watch.MoveNextAsync();
         User? indexed = (await byEmail.EqualTo("ann").FirstOrDefaultAsync())?.Value;
-        Assert.That(new[] { await map.GetAsync(1), inCommit, watch.Current.Changes[0].Value, indexed }, Is.All.EqualTo(months));
+        Assert.That(
+            new[] { await map.GetAsync(1), inCommit, watch.Current.Changes[0].Value, indexed },
+            Is.All.EqualTo(months)
+        );
         Assert.That(await Plain(store).GetRecordAsync(1), Is.EqualTo(new LoomRecord<int, User>(1, years, at)));
 
         await map.UpdateAsync(1, old => old! with { Age = old.Age + 1 });

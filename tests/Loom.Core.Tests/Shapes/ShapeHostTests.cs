@@ -35,6 +35,22 @@ internal sealed class ShapeHostTests
     }
 
     [Test]
+    [Needs(Need.OwnStore)]
+    public async Task A_renamed_property_stops_the_start_of_a_host()
+    {
+        await using LoomTestStore test = new();
+        await test.Store.Map<int, Account>("m").PutAsync(1, new());
+
+        await Assert.ThatAsync(
+            () => StartAsync<Renamed>(services => services.UseLoomTestStore(test)),
+            ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch)
+        );
+
+        using IHost host = await StartAsync<RenamedFixed>(services => services.UseLoomTestStore(test));
+        await host.StopAsync();
+    }
+
+    [Test]
     [Needs(Need.Memory)]
     public async Task A_host_that_can_only_read_starts_with_a_warning()
     {

@@ -298,38 +298,6 @@ internal sealed class ShapeTests
 
     [Test]
     [Needs(Need.OwnStore)]
-    public async Task A_test_store_with_the_shapes_of_production_stops_the_start_of_a_host()
-    {
-        await using LoomTestStore production = new();
-        await production.Store.Map<int, Account>("m").PutAsync(1, new());
-        string file = Path.GetTempFileName();
-        await using LoomTestStore test = new();
-        await Assert.ThatAsync(() => test.LoadShapesAsync(file), Throws.TypeOf<FormatException>());
-        await File.WriteAllBytesAsync(
-            file,
-            ShapeFile.Write(production.Store.Range(StoredShape.Query(KeyRange.All)).KeyValues)
-        );
-        await test.LoadShapesAsync(file);
-        await Assert.ThatAsync(() => test.LoadShapesAsync(file), Throws.InvalidOperationException);
-        File.Delete(file);
-
-        await Assert.ThatAsync(StartAsync<Renamed>, IsRefused);
-        await StartAsync<RenamedFixed>();
-
-        async Task StartAsync<T>()
-        {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
-                new() { EnvironmentName = "Development" }
-            );
-            builder.Services.AddLoom().AddMap<int, T>("m").Services.UseLoomTestStore(test);
-            using IHost host = builder.Build();
-            await host.StartAsync();
-            await host.StopAsync();
-        }
-    }
-
-    [Test]
-    [Needs(Need.OwnStore)]
     public async Task Only_a_writer_of_all_records_changes_the_shape_and_only_a_reader_of_all_sees_it()
     {
         await using LoomTestStore test = new();

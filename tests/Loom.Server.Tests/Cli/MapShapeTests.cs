@@ -4,6 +4,7 @@ using Loom.Core.Model;
 using Loom.Core.Shapes;
 using Loom.Testing;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -37,15 +38,19 @@ internal sealed class MapShapeTests : WithMaps
     [Test]
     public async Task The_test_store_takes_the_printed_file_and_refuses_a_rename([Values("json", "jsonl")] string mode)
     {
-        await Map<Account>("a").PutAsync(1, new(100));
+        LoomMap<int, Account> accounts = Map<Account>("a");
+        accounts.AddIndex("amount", account => account.Amount);
+        await accounts.PutAsync(1, new(100));
         string printed = await OutputAsync("shapes", "-o", mode);
         await File.WriteAllTextAsync(file, printed);
 
-        await using LoomTestStore test = new();
-        await test.LoadShapesAsync(file);
+        ShapeReport report = await LoomTestStore.CheckShapesAsync(file, [accounts]);
 
-        await RequireRefusedAsync(test.Store, "a");
-        await test.Store.Map<int, Account>("a").PutAsync(1, new(5));
+        Assert.That(report.ToString(), Is.Empty, "the file has the index");
+        await Assert.ThatAsync(
+            () => LoomTestStore.CheckShapesAsync(file, [Map<Renamed>("a")]),
+            ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch)
+        );
         Assert.That(printed.TrimEnd(), mode == "json" ? Is.EqualTo(ShapeOf("a")) : Does.Not.Contain("\n"));
     }
 
@@ -148,7 +153,10 @@ internal sealed class MapShapeTests : WithMaps
 
     private string ShapeOf(string map) =>
         Encoding.UTF8.GetString(
-            ShapeFile.Write(Node.Store.Range(StoredShape.Query(new MapKeys(map).Records)).KeyValues)
+            ShapeFile.Write(
+                Node.Store.Range(StoredShape.Query(new MapKeys(map).Records)).KeyValues,
+                Node.Store.Range(StoredIndex.Query(new MapKeys(map).Records)).KeyValues
+            )
         );
 
     private async Task ExportAsync<T>(T record)

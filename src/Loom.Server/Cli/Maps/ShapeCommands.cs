@@ -26,7 +26,17 @@ internal static class ShapeCommands
                     .RangeAsync(StoredShape.Query(range), ReadConsistency.Linearizable, session.CancellationToken)
                     .AsTask()
             );
-            Write(session.Data, read.KeyValues.Count > 0 ? read.KeyValues : throw NoShape(name));
+            if (read.KeyValues.Count == 0)
+            {
+                throw NoShape(name);
+            }
+
+            RangeResult indexes = await session.Client.ReadAsync(store =>
+                store
+                    .RangeAsync(StoredIndex.Query(range), ReadConsistency.Linearizable, session.CancellationToken)
+                    .AsTask()
+            );
+            Write(session.Data, read.KeyValues, indexes.KeyValues);
             return ExitCode.Ok;
         });
     }
@@ -70,7 +80,7 @@ internal static class ShapeCommands
             $"drop it: loom map drop-shape {ShellWord.Of(map)}"
         );
 
-    private static void Write(DataWriter data, IReadOnlyList<KeyValue> shapes)
+    private static void Write(DataWriter data, IReadOnlyList<KeyValue> shapes, IReadOnlyList<KeyValue> indexes)
     {
         string[][] rows =
         [
@@ -85,7 +95,7 @@ internal static class ShapeCommands
             return;
         }
 
-        byte[] file = ShapeFile.Write(shapes);
+        byte[] file = ShapeFile.Write(shapes, indexes);
         data.Raw(data.Mode == OutputMode.JsonLines ? Encoding.UTF8.GetBytes(RecordJson.Readable(file)!) : file);
     }
 
