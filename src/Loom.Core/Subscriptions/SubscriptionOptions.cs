@@ -20,7 +20,7 @@ public sealed class SubscriptionOptions : LeaderServiceOptions
     /// <summary>
     /// Whether to deliver a record although it has members that this process's class lacks. Set it if the target needs
     /// only some members, or if the subscription must go on after a rollback. By default the subscription waits at such
-    /// a record for a process that reads it whole. If a later release passes such a member on to the target, raise the
+    /// a record for a process that reads it whole, unless those members have their defaults. If a later release passes such a member on to the target, raise the
     /// subscription's version in it, so that the rows which were delivered without the member get it too.
     /// </summary>
     public bool IgnoresUnknownMembers { get; set; }

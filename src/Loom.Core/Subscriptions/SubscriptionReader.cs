@@ -25,6 +25,8 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
             ),
     };
 
+    private readonly MissedMembers<TKey, TValue> missed = new(layout, process.Store);
+
     public KeyRange Records { get; } = KeyText.Prefix(layout.RecordPrefix);
 
     /// <summary>Reads a page of a copy. <c>Last</c> is the key after which the next page starts, or null at the end.</summary>
@@ -47,7 +49,7 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
             .ConfigureAwait(false);
         IEnumerable<WatchEvent> puts = page.KeyValues.Select(pair => new WatchEvent(WatchEventKind.Put, pair));
         byte[]? last = page.HasMore && page.KeyValues.Count > 0 ? page.KeyValues[^1].Key.ToArray() : null;
-        return (await ReadAsync(puts, ct).ConfigureAwait(false), last);
+        return (await ReadAsync(puts, isCopy: true, ct).ConfigureAwait(false), last);
     }
 
     /// <summary>Throws the error at which a copy of this revision would stop, if there is one.</summary>
@@ -61,14 +63,17 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
         }
     }
 
-    public async Task<List<LoomChange<TKey, TValue>>> ReadAsync(IEnumerable<WatchEvent> events, CancellationToken ct)
+    public Task<List<LoomChange<TKey, TValue>>> ReadAsync(IEnumerable<WatchEvent> events, CancellationToken ct) =>
+        ReadAsync(events, isCopy: false, ct);
+
+    private async Task<List<LoomChange<TKey, TValue>>> ReadAsync(IEnumerable<WatchEvent> events, bool isCopy, CancellationToken ct)
     {
         List<LoomChange<TKey, TValue>> changes = [];
         foreach (WatchEvent one in events)
         {
             if (await typed.ChangeOfAsync(process.Store, one, ct).ConfigureAwait(false) is { } change)
             {
-                RequireWhole(one);
+                await RequireWholeAsync(one, change.Previous is null ? null : one.Previous, isCopy, ct).ConfigureAwait(false);
                 changes.Add(change);
             }
         }
@@ -77,13 +82,15 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
     }
 
     /// <summary>Refuses a put with an unknown member, even if the record has changed since: a newer process can deliver both.</summary>
-    private void RequireWhole(WatchEvent change)
+    private async ValueTask RequireWholeAsync(WatchEvent change, KeyValue? replaced, bool isCopy, CancellationToken ct)
     {
-        if (
-            change.Kind == WatchEventKind.Put
-            && !process.Options.IgnoresUnknownMembers
-            && layout.FirstUnknown(change.KeyValue) is { } member
-        )
+        if (change.Kind != WatchEventKind.Put || process.Options.IgnoresUnknownMembers)
+        {
+            return;
+        }
+
+        bool isReplacedLost = !isCopy && replaced is null && change.KeyValue.Version > 1;
+        if (await missed.FindAsync(change.KeyValue, replaced, isReplacedLost, ct).ConfigureAwait(false) is { } member)
         {
             throw new LoomException(
                 LoomErrorCode.OutdatedMap,

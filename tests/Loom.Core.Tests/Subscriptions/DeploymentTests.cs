@@ -72,6 +72,28 @@ internal sealed class DeploymentTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task An_unknown_member_with_its_default_stops_no_old_server_unless_it_was_just_set_back()
+    {
+        await Map<WithLanguage>().PutAsync(1, new("a"));
+        await using (Run(Map<Post>()))
+        {
+            await RowsAsync(new Post("a"));
+            await Map<WithLanguage>().PutAsync(1, new("b"));
+            await RowsAsync(new Post("b"));
+        }
+
+        await Map<WithLanguage>().PutAsync(1, new("b", "de"));
+        await FeedAsync(Map<WithLanguage>(), new WithLanguage("b", "de"));
+        await Map<WithLanguage>().PutAsync(1, new("b"));
+        await using (Run(Map<Post>()))
+        {
+            await ErrorAsync("'Language'");
+        }
+
+        await FeedAsync(Map<WithLanguage>(), new WithLanguage("b"));
+    }
+
+    [Test]
     public async Task A_rollback_and_the_next_deployment_each_cost_one_copy_and_lose_no_change()
     {
         await Map<Post>().PutAsync(1, new("a"));
