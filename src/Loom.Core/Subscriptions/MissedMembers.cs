@@ -20,7 +20,12 @@ internal sealed class MissedMembers<TKey, TValue>(MapLayout<TKey, TValue> layout
     /// <param name="replaced">The record before, if the target has got that and this process can read it.</param>
     /// <param name="isReplacedLost">Whether the target has got a record before, whose members are not known.</param>
     /// <param name="ct">Stops the waiting.</param>
-    public async ValueTask<string?> FindAsync(KeyValue record, KeyValue? replaced, bool isReplacedLost, CancellationToken ct)
+    public async ValueTask<string?> FindAsync(
+        KeyValue record,
+        KeyValue? replaced,
+        bool isReplacedLost,
+        CancellationToken ct
+    )
     {
         if (isReplacedLost || layout.Serializer is not JsonValues<TValue> json)
         {

@@ -66,14 +66,19 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
     public Task<List<LoomChange<TKey, TValue>>> ReadAsync(IEnumerable<WatchEvent> events, CancellationToken ct) =>
         ReadAsync(events, isCopy: false, ct);
 
-    private async Task<List<LoomChange<TKey, TValue>>> ReadAsync(IEnumerable<WatchEvent> events, bool isCopy, CancellationToken ct)
+    private async Task<List<LoomChange<TKey, TValue>>> ReadAsync(
+        IEnumerable<WatchEvent> events,
+        bool isCopy,
+        CancellationToken ct
+    )
     {
         List<LoomChange<TKey, TValue>> changes = [];
         foreach (WatchEvent one in events)
         {
             if (await typed.ChangeOfAsync(process.Store, one, ct).ConfigureAwait(false) is { } change)
             {
-                await RequireWholeAsync(one, change.Previous is null ? null : one.Previous, isCopy, ct).ConfigureAwait(false);
+                await RequireWholeAsync(one, change.Previous is null ? null : one.Previous, isCopy, ct)
+                    .ConfigureAwait(false);
                 changes.Add(change);
             }
         }

@@ -114,7 +114,9 @@ internal sealed class ReleaseCheckTests : IAsyncDisposable
     [Test]
     public async Task A_class_that_may_only_read_passes_once_the_test_says_so()
     {
-        LoomMap<int, ClientName> names = Map<ClientName>("clients");
+        await Map<WithPhone>("clients").PutAsync(1, new("Ann", "Oslo", "112"));
+        await SaveAsync();
+        LoomMap<int, PhoneEntry> names = Map<PhoneEntry>("clients");
         await Assert.ThatAsync(() => CheckAsync(names), Refusal("City", "IsReadOnly"));
 
         await LoomTestStore.CheckShapesAsync(shapesFile, [names], new() { IsReadOnly = map => map == names });
@@ -177,6 +179,18 @@ internal sealed class ReleaseCheckTests : IAsyncDisposable
         await Assert.ThatAsync(() => CheckAsync(map), Refusal("version 1 store City as String"));
     }
 
+    [Test]
+    public async Task An_index_on_a_new_member_needs_a_constant_default()
+    {
+        LoomMap<int, WithToken> tokens = Map<WithToken>("clients");
+        tokens.AddIndex("token", client => client.Token);
+        LoomMap<int, WithPhone> phones = Map<WithPhone>("clients");
+        phones.AddIndex("phone", client => client.Phone);
+
+        await Assert.ThatAsync(() => CheckAsync(tokens), Refusal("because records may lack Token"));
+        Assert.That((await CheckAsync(phones)).NewIndexes, Is.EqualTo(["clients/phone"]));
+    }
+
     private static Constraint Refusal(params string[] parts) =>
         parts.Aggregate<string, Constraint>(ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch), (all, part) =>
             all.And.Message.Contains(part)
@@ -215,11 +229,20 @@ internal sealed class ReleaseCheckTests : IAsyncDisposable
 
     internal sealed record Client(string Name, string City);
 
-    internal sealed record NumberedClient(int Name, int City);
+    internal sealed record NumberedClient(int Name, long City);
 
-    internal sealed record ClientName(string Name);
+    internal sealed record PhoneEntry(string Name, string Phone = "");
 
     internal sealed record WithPhone(string Name, string City, string Phone = "");
+
+    internal sealed class WithToken
+    {
+        public string Name { get; set; } = "";
+
+        public string City { get; set; } = "";
+
+        public Guid Token { get; set; } = Guid.NewGuid();
+    }
 
     internal sealed record WithMail(string Name, string City, string Mail = "");
 }

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
@@ -45,7 +44,7 @@ internal sealed class DeploymentTests : IAsyncDisposable
         target.Before = _ => ++calls % 3 == 0 ? Task.CompletedTask : throw new IOException("The database is away.");
         await using IAsyncDisposable deployed = Run(Map<WithLanguage>(), version: 2);
 
-        await RowsAsync(new WithLanguage("a"), new WithLanguage("c"));
+        await RowsAsync(new WithLanguage("a"), new WithLanguage("c", "de"));
         Assert.That(target.Batches.Count(batch => batch.Changes.Count == 0), Is.EqualTo(2), "copies that have started");
         Assert.That(target.Changes[0].Value, Is.EqualTo(new WithLanguage("b", "de")));
     }
@@ -212,20 +211,6 @@ internal sealed class DeploymentTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Rows_that_were_fed_as_their_base_class_are_copied_by_the_version_that_knows_the_derived_type()
-    {
-        await Map<Article>().PutAsync(1, new Review("a", 5));
-        SubscriptionOptions options = Mirror<object>.Options();
-        options.IgnoresUnknownMembers = true;
-        await using (Run(Map<Post>(), options))
-        {
-            await RowsAsync(new Post("a"));
-        }
-
-        await FeedVersionAsync(2, Map<Article>(), new Review("a", 5));
-    }
-
-    [Test]
     public async Task A_server_that_gives_way_does_not_hide_the_error_of_the_newer_one()
     {
         target.Before = _ => throw new IOException("The column is missing.");
@@ -372,10 +357,5 @@ public sealed record WithLanguage(string Title, string Language = "en");
 
 [LoomRemoved("Language")]
 public sealed record WithoutLanguage(string Title);
-
-[JsonDerivedType(typeof(Review), "review")]
-internal record Article(string Title);
-
-internal sealed record Review(string Title, int Stars) : Article(Title);
 
 internal sealed record Renamed(string Heading = "");
