@@ -182,7 +182,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
             : SourceLines.GiveDefault(member, NameOf(place, member), DefaultValues.Parse(stored));
         return Refuse(
             $"may have records without {NameOf(place, member)}, and that member has no constant default. They would fail, or get another value at each read",
-            $"{fix}. {FillOlderRecords(member)}"
+            $"{fix}. {FillOlderRecords(place, member)}"
         );
     }
 
@@ -195,7 +195,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     public LoomException OtherDefault(SharedPlace place, MemberShape member, string stored) =>
         Refuse(
             $"may have records without {NameOf(place, member)}. They are read as {stored}, and this process would read {member.Default}",
-            $"Keep the default {stored} for them: {SourceLines.GiveDefault(member, NameOf(place, member), DefaultValues.Parse(stored))}. {FillOlderRecords(member)}"
+            $"Keep the default {stored} for them: {SourceLines.GiveDefault(member, NameOf(place, member), DefaultValues.Parse(stored))}. {FillOlderRecords(place, member)}"
         );
 
     /// <summary>Returns the type that a property had, in C#, or null if it has only got a converter.</summary>
@@ -229,8 +229,8 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     }
 
     /// <summary>The update is named after the member, because a name that was used before would do nothing.</summary>
-    private static string FillOlderRecords(MemberShape member) =>
-        $"To give those records real values, then call `await map.All().UpdateInStepsAsync(record => ..., name: \"fill-{member.Name}\")`";
+    private static string FillOlderRecords(SharedPlace place, MemberShape member) =>
+        $"To give those records real values, then call `await map.All().UpdateInStepsAsync(record => ..., name: \"fill-{NameOf(place, member)}\")`";
 
     private static string NameOf(SharedPlace place) =>
         place.Own.Source is { } type ? TypeFacts.NameOf(type) : "the key";

@@ -63,8 +63,25 @@ internal sealed class ShapeUnion
                 )
             );
         }
+        else if (stored is { } before && own is { } now)
+        {
+            AddRepetition(new(path, storedTypes[before], ownTypes[now]) { Holder = holder });
+        }
 
         return positions.Count <= MaxTypes ? positions[(stored, own)] : throw ShapeErrors.TooLarge();
+    }
+
+    /// <summary>
+    /// Lists a further place of a pair whose forms differ. Two properties may have made the same change of type, and each needs its
+    /// own line of advice.
+    /// </summary>
+    private void AddRepetition(SharedPlace place)
+    {
+        bool takesAny = place.Stored.Forms is [ShapeForms.Any] || place.Own.Forms is [ShapeForms.Any];
+        if (!takesAny && !place.Stored.Forms.Contains(place.Own.Forms[0]))
+        {
+            Shared.Add(place);
+        }
     }
 
     private TypeShape Unite(TypeShape? stored, TypeShape? own, string path, MemberShape? holder)

@@ -44,7 +44,7 @@ internal sealed class IndexAdmissionTests
 
         await using (Application updating = await StartAsync(test.StartProcess(), InMonths))
         {
-            await updating.Users.UpdateAsync(1, user => user);
+            await updating.Users.All().UpdateInStepsAsync(old => old);
         }
 
         await using Application next = await StartAsync(test.StartProcess(), (Action<Users>)InMonths + ByAge);

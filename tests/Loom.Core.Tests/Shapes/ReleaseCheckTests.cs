@@ -146,7 +146,7 @@ internal sealed class ReleaseCheckTests : IAsyncDisposable
         );
 
         await CheckAsync(InCents());
-        await InCents().UpdateAsync(1, old => old);
+        await InCents().All().UpdateInStepsAsync(old => old);
         await SaveAsync();
         await LoomTestStore.CheckShapesAsync(
             shapesFile,

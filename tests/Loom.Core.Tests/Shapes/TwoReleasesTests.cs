@@ -320,6 +320,21 @@ internal sealed class TwoReleasesTests
     }
 
     [Test]
+    public async Task Two_properties_with_the_same_change_of_type_are_both_named()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Range<int>>("m").PutAsync(1, new(1, 2));
+
+        await Assert.ThatAsync(
+            async () => await store.Map<int, Range<decimal>>("m").GetAsync(1),
+            Throws
+                .InstanceOf<LoomException>()
+                .With.Message.Contains("on Range.Low")
+                .And.Message.Contains("on Range.High")
+        );
+    }
+
+    [Test]
     public async Task A_rename_keeps_the_index_of_its_property_and_a_new_flag_serves_a_filter()
     {
         ILoomStore store = SuiteStore.Open();
@@ -451,6 +466,8 @@ internal sealed class TwoReleasesTests
         public override void Write(Utf8JsonWriter writer, OrderId value, JsonSerializerOptions options) =>
             writer.WriteNumberValue(value.Value);
     }
+
+    internal sealed record Range<T>(T Low, T High);
 
     internal sealed record ThreeMistakes(decimal Amount, string Name, string Iban);
 

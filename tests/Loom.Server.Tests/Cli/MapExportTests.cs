@@ -44,6 +44,26 @@ internal sealed class MapExportTests : WithMaps
     }
 
     [Test]
+    public async Task A_finished_update_does_not_run_again_on_the_imported_records()
+    {
+        LoomMap<int, int> prices = new(Node.Store, "old");
+        await prices.PutAsync(1, 3);
+        await prices.All().UpdateInStepsAsync(euros => 100 * euros, name: "cents");
+        string export = await OutputAsync("export", "old");
+
+        await ImportAsync("new", export);
+        LoomMap<int, int> copy = new(Node.Store, "new");
+        await copy.All().UpdateInStepsAsync(euros => 100 * euros, name: "cents");
+        Assert.That(await copy.GetAsync(1), Is.EqualTo(300));
+
+        await Node.Store.Map<int, int>("other").PutAsync(2, 5);
+        Assert.That(
+            (await ImportAsync("other", export)).Error,
+            Does.Contain("the update cents has run on the records of the file")
+        );
+    }
+
+    [Test]
     [Category(Tier.Slow)]
     public async Task An_export_shows_one_revision_while_the_application_writes()
     {

@@ -40,7 +40,8 @@ internal static class ExportCommand
         CommandSession session = map.Session;
         RecordPrinter printer = new(map, store);
         long count = 0;
-        session.Data.Json(new ExportStartOutput(map.Name, state.Revision.Number, ShapeOf(session, state)));
+        RawJson? updates = await UpdateExport.ReadAsync(map, store, state.Revision);
+        session.Data.Json(new ExportStartOutput(map.Name, state.Revision.Number, ShapeOf(session, state), updates));
         await foreach (KeyValue record in map.ScanAsync(store, map.Keys.Records, state.Revision))
         {
             if (session.Context.IsOutputClosed())

@@ -2,12 +2,17 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Records;
+using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.Core.Shapes;
 
 namespace Loom.Server.Cli.Maps;
 
 /// <summary>A record of an export. <paramref name="Id"/> is its stored key, without the prefix of a map.</summary>
 internal sealed record ExportedRecord(byte[] Id, int Version, byte[] Value, DateTimeOffset? ExpiresAt);
+
+/// <summary>What the first line of an export says about the map: its shape if it has one, and its named updates.</summary>
+internal sealed record ExportedMap(MapShape? Shape, Dictionary<string, UpdateState> Updates);
 
 /// <summary>
 /// Reads an export: an <see cref="ExportStartOutput"/>, a <see cref="RecordOutput"/> for each record, and an
@@ -18,10 +23,10 @@ internal static class ExportFile
 {
     /// <summary>
     /// Returns the records in a file of <c>loom map export</c>. It reads the file from its start, one line at a time,
-    /// and passes each shape in it to <paramref name="onShape"/>.
+    /// and passes its first line to <paramref name="onStart"/>.
     /// </summary>
     /// <exception cref="CommandException">A line is broken, or the file is not whole.</exception>
-    public static IEnumerable<ExportedRecord> Read(Stream file, string path, Action<MapShape>? onShape = null)
+    public static IEnumerable<ExportedRecord> Read(Stream file, string path, Action<ExportedMap>? onStart = null)
     {
         file.Position = 0;
         using StreamReader reader = new(file, new UTF8Encoding(true, throwOnInvalidBytes: true), leaveOpen: true);
@@ -30,11 +35,11 @@ internal static class ExportFile
         long count = 0;
         for (long number = 1; ReadLine(reader, path, number) is { } line; number++)
         {
-            hasStart |= line.IsStart;
+            hasStart |= line.Start is not null;
             announced = line.Count ?? announced;
-            if (line.Shape is not null)
+            if (line.Start is not null)
             {
-                onShape?.Invoke(line.Shape);
+                onStart?.Invoke(line.Start);
             }
 
             if (line.Record is not null)
@@ -87,7 +92,7 @@ internal static class ExportFile
             MapShape? shape = Property(line, "shape") is { } json
                 ? MapShape.Read(JsonMarshal.GetRawUtf8Value(json)) ?? throw new FormatException("its shape is broken")
                 : null;
-            return new Line(IsStart: true, Shape: shape);
+            return new Line(Start: new(shape, UpdatesOf(line)));
         }
 
         if (Property(line, "exported_records") is { } count)
@@ -116,13 +121,23 @@ internal static class ExportFile
             : exact ?? json ?? throw new FormatException("it has no value");
     }
 
+    private static Dictionary<string, UpdateState> UpdatesOf(JsonElement line)
+    {
+        Dictionary<string, UpdateState> updates = [];
+        foreach (JsonProperty update in (Property(line, "updates") ?? JsonElement.Parse("{}")).EnumerateObject())
+        {
+            UpdateState? state = UpdateState.Read(JsonMarshal.GetRawUtf8Value(update.Value).ToArray());
+            updates[update.Name] =
+                state is not null && IndexDefinition.IsName(update.Name)
+                    ? state
+                    : throw new FormatException("one of its updates is broken");
+        }
+
+        return updates;
+    }
+
     private static JsonElement? Property(JsonElement line, string name) =>
         line.TryGetProperty(name, out JsonElement value) ? value : null;
 
-    private sealed record Line(
-        ExportedRecord? Record = null,
-        bool IsStart = false,
-        long? Count = null,
-        MapShape? Shape = null
-    );
+    private sealed record Line(ExportedRecord? Record = null, long? Count = null, ExportedMap? Start = null);
 }

@@ -56,8 +56,9 @@ internal sealed record RecordListOutput(long Revision, bool More) : IJsonOutput;
 /// </summary>
 internal sealed record MapChangeOutput(long Revision) : IJsonOutput;
 
-/// <summary>The first line of an export, with the name of the map, the revision at which it was read, and its shape.</summary>
-internal sealed record ExportStartOutput(string ExportOf, long Revision, RawJson? Shape) : IJsonOutput;
+/// <summary>The first line of an export, with the name of the map, the revision at which it was read, its shape and its named updates.</summary>
+internal sealed record ExportStartOutput(string ExportOf, long Revision, RawJson? Shape, RawJson? Updates)
+    : IJsonOutput;
 
 /// <summary>The last line of an export. Its count of records shows that the file is complete.</summary>
 internal sealed record ExportEndOutput(long ExportedRecords) : IJsonOutput;

@@ -2,7 +2,6 @@ using System.CommandLine;
 using Loom.AspNetCore.Records;
 using Loom.Core.Model;
 using Loom.Core.Records;
-using Loom.Core.Shapes;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Maps;
@@ -55,7 +54,7 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
     /// Checks a whole file of <c>loom map export</c> before anything is imported. Returns how many records it has, and
     /// whether one has a version above 1.
     /// </summary>
-    private static (long Total, bool HasVersions) Check(FileStream file, string path, Action<MapShape> onShape)
+    private static (long Total, bool HasVersions) Check(FileStream file, string path, Action<ExportedMap> onStart)
     {
         if (!file.CanSeek)
         {
@@ -68,7 +67,7 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         try
         {
             return ExportFile
-                .Read(file, path, onShape)
+                .Read(file, path, onStart)
                 .Aggregate((Total: 0L, HasVersions: false), (seen, record) =>
                     (seen.Total + 1, seen.HasVersions || record.Version > 1)
                 );
@@ -109,9 +108,14 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
     private async Task<int> RunAsync(string path)
     {
         await using FileStream file = File.OpenRead(path);
-        MapShape? exported = null;
-        (long total, bool hasVersions) = Check(file, path, shape => exported = shape);
-        bool mayHaveOtherMembers = await ShapeImport.RunAsync(map, exported);
+        ExportedMap? exported = null;
+        (long total, bool hasVersions) = Check(file, path, start => exported = start);
+        bool mayHaveOtherMembers = await ShapeImport.RunAsync(map, exported?.Shape);
+        if (exported is not null)
+        {
+            await UpdateExport.ImportAsync(map, exported.Updates);
+        }
+
         try
         {
             if (hasVersions || mayHaveOtherMembers)
