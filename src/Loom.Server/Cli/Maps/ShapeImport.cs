@@ -46,7 +46,7 @@ internal static class ShapeImport
             );
         }
 
-        return own.MergeInto(exported) ?? exported;
+        return exported.MergeInto(own) is null ? own : own.MergeInto(exported) ?? exported;
     }
 
     private static string Difference(MapShape shape, MapShape other)
