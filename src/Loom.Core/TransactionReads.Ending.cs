@@ -10,14 +10,15 @@ internal sealed partial class TransactionReads
     private Task planned = Task.CompletedTask;
     private ExceptionDispatchInfo? failedWrite;
 
-    // Completes when the code that awaits those writes has also run, up to its next await.
+    // Completes when each read and write that had to wait has its response, and the code that awaits it has run up to its
+    // next await. On a local store none has to wait.
     private Task resumed = Task.CompletedTask;
 
-    // It is null until a call has to wait, which none does on a local store.
-    private volatile OpenReads? open;
+    // The number of reads that are waiting for their response.
+    private int openReads;
 
-    // The thread that runs the function, until the function returns or has to await for the first time.
-    private Thread? starter;
+    // Whether the function has returned while a read was waiting.
+    private bool hasLeftRead;
     private IdentityMap? objects;
 
     /// <summary>The objects that the function has read and put. Use it under <see cref="Gate"/>.</summary>
@@ -42,50 +43,43 @@ internal sealed partial class TransactionReads
         return error;
     }
 
-    /// <summary>Holds the responses to reads back until <see cref="EndFirstTurn"/>. Call it before the function.</summary>
-    public void BeginFirstTurn() => starter = Thread.CurrentThread;
-
-    /// <summary>Notes that the function has returned or has reached its first await, so that responses may arrive.</summary>
-    public void EndFirstTurn()
-    {
-        lock (Gate)
-        {
-            starter = null;
-            open?.EndTurn();
-        }
-    }
-
     /// <summary>
     /// Waits for the transaction's writes that are still reading what they replace, and then allows no further read or
-    /// write. It throws if a write has failed, a read is still under way, or an object was changed and not put.
+    /// write. It throws if a write has failed. If the function has written, it also throws if a read is still under way,
+    /// or if an object was changed and not put.
     /// </summary>
     public async ValueTask FinishAsync()
     {
-        while (true)
+        while (TryEnd() is { } running)
         {
-            if (open is { } turns)
-            {
-                await turns.BeginCheckAsync();
-            }
-
-            if (TryEnd() is not { } writing)
-            {
-                break;
-            }
-
-            await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await running.WaitAsync(ct).ConfigureAwait(false);
         }
 
         failedWrite?.Throw();
-        if (!MustRepeat && objects?.FindLostChange() is { } lost)
+        if (Writes.Count > 0 && !MustRepeat && objects?.FindLostChange() is { } lost)
         {
             throw Refuse(lost);
+        }
+    }
+
+    /// <summary>Fails the transaction if the function has already put another object under this key.</summary>
+    public void RequireNoOtherPut(KeyRange key, TrackedValue value)
+    {
+        if (Objects.HasOtherPut(key, value))
+        {
+            throw Refuse(TransactionErrors.SecondPut(key));
         }
     }
 
     /// <inheritdoc cref="IdentityMap.Put"/>
     public void NotePut(KeyRange key, TrackedValue value, int position)
     {
+        // If an update had to wait for its read, the function may have put the key meanwhile. That was a second put.
+        if (position < Writes.Count && Objects.HasPutAfter(key, position))
+        {
+            RequireNoOtherPut(key, value);
+        }
+
         if (
             value.MutableObject is { } own
             && LentEarlier?.Remove(own, out TrackedValue? before) == true
@@ -98,8 +92,9 @@ internal sealed partial class TransactionReads
         Objects.Put(key, value, position);
     }
 
-    /// <summary>Returns the result of a call for which the function waits. The commit fails while it is under way.</summary>
-    public ValueTask<T> WatchAsync<T>(ValueTask<T> read) => read.IsCompleted ? read : AwaitOpenAsync(read);
+    /// <summary>Returns the result of a call for which the function waits, and counts it as an open read until then.</summary>
+    public ValueTask<T> WatchAsync<T>(ValueTask<T> read) =>
+        read.IsCompleted ? read : FollowAsync(read.AsTask(), isRead: true);
 
     public void End()
     {
@@ -138,82 +133,74 @@ internal sealed partial class TransactionReads
 
             Task<T> task = filling.AsTask();
             planned = planned.IsCompleted ? task : Task.WhenAll(planned, task);
-            TaskCompletionSource<T> result = new();
-            Task resuming = ResumeAsync(task, result);
-            resumed = resumed.IsCompleted ? resuming : Task.WhenAll(resumed, resuming);
-            return new(result.Task);
+            return FollowAsync(task, isRead: false);
         }
     }
 
     /// <summary>Waits until the writes before a position are known, and throws if a write has failed.</summary>
     public async ValueTask WaitForWritesAsync(ReadPosition at)
     {
-        OpenReads? waiting = at.Planned.IsCompleted || at.IsForWrite ? null : BeginWait();
-        await at.Planned.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (waiting is not null)
+        if (!at.Planned.IsCompleted)
         {
-            await waiting.EndAsync();
+            ValueTask<bool> waiting = WhenEndedAsync(at.Planned);
+            await (at.IsForWrite ? waiting : WatchAsync(waiting)).ConfigureAwait(false);
         }
 
         failedWrite?.Throw();
+
+        static async ValueTask<bool> WhenEndedAsync(Task writes)
+        {
+            await writes.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return true;
+        }
     }
 
     /// <summary>
-    /// Passes the result of a write on, which runs the code that awaits it. The commit waits for this too, because in a
-    /// helper that was not awaited, that code may make the second half of the writes.
+    /// Returns the result of a read or write that has to wait. The commit waits for the code that awaits this result,
+    /// because in a helper that was not awaited, that code may make the second half of the writes.
     /// </summary>
-    private async Task ResumeAsync<T>(Task<T> write, TaskCompletionSource<T> result)
+    private ValueTask<T> FollowAsync<T>(Task<T> call, bool isRead)
     {
-        if (!write.IsCompleted)
+        TaskCompletionSource<T> result = new();
+        lock (Gate)
         {
-            OpenReads turns = Open();
-            await ((Task)write).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await turns.TakeTurnAsync();
+            openReads += isRead ? 1 : 0;
+            Task resuming = ResumeAsync(call, result, isRead);
+            resumed = resumed.IsCompleted ? resuming : Task.WhenAll(resumed, resuming);
         }
 
-        result.SetFromTask(write);
+        return new(result.Task);
+    }
 
-        // The commit throws this error, so it is observed even if the function does not await the write.
+    /// <summary>Passes the result of a call on, which runs the code that awaits it. The task never fails.</summary>
+    private async Task ResumeAsync<T>(Task<T> call, TaskCompletionSource<T> result, bool isRead)
+    {
+        await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (Gate)
+        {
+            openReads -= isRead ? 1 : 0;
+        }
+
+        result.SetFromTask(call);
+
+        // The commit throws the error of a write, so it is observed even if the function does not await the write.
         _ = result.Task.Exception;
     }
 
-    private OpenReads Open()
-    {
-        lock (Gate)
-        {
-            return open ??= new OpenReads(starter);
-        }
-    }
-
-    private OpenReads BeginWait()
-    {
-        OpenReads waiting = Open();
-        waiting.Begin();
-        return waiting;
-    }
-
-    private async ValueTask<T> AwaitOpenAsync<T>(ValueTask<T> read)
-    {
-        OpenReads waiting = BeginWait();
-        try
-        {
-            return await read.ConfigureAwait(false);
-        }
-        finally
-        {
-            await waiting.EndAsync();
-        }
-    }
-
     /// <summary>
-    /// Closes the transaction for reads and writes, and returns null. If a write is still reading what it replaces, it
-    /// instead returns the task to wait for.
+    /// Closes the transaction for reads and writes, and returns null. If a call is still waiting, or the code behind it
+    /// is running, it instead returns the task to wait for.
     /// </summary>
+    /// <remarks>
+    /// A function without writes may leave a read behind, for example if it starts two and returns after the first. But
+    /// that read may also belong to a forgotten helper which writes next, so the commit waits to see.
+    /// </remarks>
     private Task? TryEnd()
     {
         lock (Gate)
         {
-            if (open is { Any: true } && !MustRepeat)
+            hasLeftRead |= openReads > 0;
+            if (hasLeftRead && Writes.Count > 0 && !MustRepeat)
             {
                 throw Refuse(TransactionErrors.ReadNotAwaited());
             }

@@ -100,6 +100,12 @@ internal sealed partial class TransactionReads(ILoomStore store, CancellationTok
     /// </summary>
     public LoomException? Outage { get; private set; }
 
+    /// <summary>The <c>LoomTransaction</c> that the function has got. Its type lies in a higher layer.</summary>
+    public object? Owner { get; set; }
+
+    /// <summary>Returns whether a store is that of the transaction, or a view of it for another user.</summary>
+    public bool IsOn(ILoomStore other) => ReferenceEquals(store, other) || store.Shared == other.Shared;
+
     /// <summary>Notes that this run was applied, so that all which it has read is committed now.</summary>
     public void NoteCommitted() => hasReadUncommitted = false;
 
@@ -454,8 +460,6 @@ internal sealed partial class TransactionReads(ILoomStore store, CancellationTok
     }
 
     private static bool IsInKeyOrder(RangeQuery query) => query.SortTarget == SortTarget.Key && !query.IsFiltered;
-
-    private bool IsOn(ILoomStore other) => ReferenceEquals(store, other) || store.Shared == other.Shared;
 
     /// <summary>
     /// Reads ranges from the store, adds the conditions that detect a change of them at the commit, and applies the

@@ -233,7 +233,11 @@ public sealed partial class LoomQuery<TKey, TValue> : IAsyncEnumerable<LoomRecor
         where TResult : struct, IComparable<TResult> => BestAsync(select, -1, cancellationToken);
 
     /// <summary>Returns the same query with another reader, such as that of a transaction.</summary>
-    internal LoomQuery<TKey, TValue> Through(Reader reader) => new(selection with { Reader = reader });
+    internal LoomQuery<TKey, TValue> Through(LoomTransaction transaction)
+    {
+        transaction.RequireStore(selection.Writer.Store, "map", selection.Map.Name);
+        return new(selection with { Reader = transaction.Reader });
+    }
 
     private ValueTask<TResult?> BestAsync<TResult>(Func<TValue, TResult> select, int sign, CancellationToken ct)
         where TResult : struct, IComparable<TResult>

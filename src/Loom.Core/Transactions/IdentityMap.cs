@@ -28,7 +28,6 @@ internal sealed class IdentityMap(WriteList writes)
     private Dictionary<object, Entry>? owners;
     private InvalidOperationException? lostInOtherType;
     private long bytes;
-    private bool hasUntrackedReads;
 
     /// <summary>
     /// The objects of the application that the function has put and then got back from a read, each as it was put. It
@@ -48,7 +47,6 @@ internal sealed class IdentityMap(WriteList writes)
         {
             if (bytes >= (isQuery ? MaxBytesOfQueries : MaxBytes))
             {
-                hasUntrackedReads = true;
                 return copy;
             }
 
@@ -56,7 +54,6 @@ internal sealed class IdentityMap(WriteList writes)
             bytes += OverheadBytes + key.Start.Length + (MemoryPerByte * (copy?.Bytes.Length ?? 0));
         }
 
-        entry.UnusedReads++;
         if (IsWrittenBetween(key, entry.Position, position))
         {
             Clear(entry);
@@ -70,11 +67,9 @@ internal sealed class IdentityMap(WriteList writes)
         bool isSameObject = known is { IsFromStore: true, MutableObject: not null };
         if (isOutdated && (known is null || !(isQuery || isSameObject)))
         {
-            entry.HasOutdatedRead |= !isQuery && position < entry.PutPosition;
             return copy;
         }
 
-        entry.IsPutUnread = false;
         if (known is null)
         {
             Attach(entry, copy);
@@ -89,14 +84,15 @@ internal sealed class IdentityMap(WriteList writes)
     }
 
     /// <summary>
-    /// Returns whether a put may discard the function's own earlier put of this key. That is so if the function holds
-    /// a second result from before that put, as in a transfer from an account to itself.
+    /// Returns whether the function has already put another object under this key. The new value may then come from a
+    /// read before that put, as in a transfer from an account to itself.
     /// </summary>
-    public bool WouldLoseUpdate(KeyRange key, TrackedValue value) =>
-        entries.TryGetValue(key, out Entry? entry)
-        && (entry.IsPutUnread || entry.HasOutdatedRead)
-        && (entry.UnusedReads > 0 || entry.MayHaveUntrackedReads)
-        && (value.MutableObject is null || value.MutableObject != entry.First?.MutableObject);
+    public bool HasOtherPut(KeyRange key, TrackedValue value) =>
+        entries.TryGetValue(key, out Entry? entry) && entry.PutPosition > 0 && !entry.Has(value.Identity);
+
+    /// <summary>Returns whether the function has put this key after its first <paramref name="position"/> writes.</summary>
+    public bool HasPutAfter(KeyRange key, int position) =>
+        entries.TryGetValue(key, out Entry? entry) && entry.PutPosition > position;
 
     /// <summary>Makes a value that the function has put the object of its key.</summary>
     /// <param name="key">The key. Its bytes must not change.</param>
@@ -105,10 +101,9 @@ internal sealed class IdentityMap(WriteList writes)
     public void Put(KeyRange key, TrackedValue value, int position)
     {
         Entry entry = entries.TryGetValue(key, out Entry? known) ? known : Add(key, position);
-        entry.UnusedReads = Math.Max(0, entry.UnusedReads - 1);
         if (position < entry.PutPosition)
         {
-            // An update has waited for its read, and a later put has replaced it meanwhile.
+            // An update has waited for its read, and the function has put the same object meanwhile.
             return;
         }
 
@@ -118,7 +113,7 @@ internal sealed class IdentityMap(WriteList writes)
         Clear(entry);
         entry.Position = position;
         entry.PutPosition = position;
-        entry.IsPutUnread = true;
+        entry.LastPut = value.Identity;
         if (owner is not null && owner != entry)
         {
             // A record that is copied to a second key stays the object of its own key. But an object that the
@@ -181,7 +176,7 @@ internal sealed class IdentityMap(WriteList writes)
 
     private Entry Add(KeyRange key, int position)
     {
-        Entry entry = new(key) { Position = position, MayHaveUntrackedReads = hasUntrackedReads };
+        Entry entry = new(key) { Position = position };
         entries.Add(key, entry);
         return entry;
     }
@@ -234,17 +229,20 @@ internal sealed class IdentityMap(WriteList writes)
         /// <summary>The number of the function's writes up to and with its last put of this key, or 0.</summary>
         public int PutPosition { get; set; }
 
-        /// <summary>By how many the reads of the key outnumber the puts that have followed them.</summary>
-        public int UnusedReads { get; set; }
+        /// <summary>The <see cref="TrackedValue.Identity"/> of the last put of this key.</summary>
+        public object? LastPut { get; set; }
 
-        /// <summary>Whether the function has put the key, and has not read that value since.</summary>
-        public bool IsPutUnread { get; set; }
+        /// <summary>Returns whether an object is that of the last put, or one that a later read has returned.</summary>
+        public bool Has(object? identity)
+        {
+            bool isKnown = identity == LastPut;
+            for (TrackedValue? value = First; value is not null; value = value.Next)
+            {
+                isKnown |= identity == value.Identity;
+            }
 
-        /// <summary>Whether a read has returned a value that a put had replaced meanwhile. No later read makes that safe.</summary>
-        public bool HasOutdatedRead { get; set; }
-
-        /// <summary>Whether the map was full before it got this key, so that earlier reads may not have been counted.</summary>
-        public bool MayHaveUntrackedReads { get; init; }
+            return isKnown && identity is not null;
+        }
 
         public TrackedValue? Find(TrackedValue like)
         {

@@ -6,6 +6,9 @@ internal abstract class TrackedValue
     /// <summary>The value if it is an object that the function can change, and otherwise null.</summary>
     public abstract object? MutableObject { get; }
 
+    /// <summary>The value if it is an object, or null for a struct or a string, which have no identity.</summary>
+    public abstract object? Identity { get; }
+
     /// <summary>Whether later reads of the key may return this same value. A buffer may not, because callers reuse it.</summary>
     public abstract bool IsShareable { get; }
 

@@ -60,7 +60,7 @@ internal static class TransactionErrors
 
     public static InvalidOperationException WritesDirectly() =>
         new(
-            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete or t.Enqueue. Take a lock or a lease before the transaction."
+            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete or t.Enqueue. Code that has no t, such as an event bus or a repository, gets it from LoomTransaction.Current. Take a lock or a lease before the transaction."
         );
 
     public static InvalidOperationException ReadsConditionalWrite() =>
@@ -73,9 +73,14 @@ internal static class TransactionErrors
             $"The function of a transaction changed {member} of {Show(key)} {(wasPut ? "after its last put" : "and did not put it")}, so the change would be lost. Nothing was applied. Call t.Put after the last change. To discard a change, make it on a copy, or throw an exception. If the member is only a cache, mark it with [JsonIgnore]."
         );
 
-    public static InvalidOperationException LosesOwnPut(KeyRange key) =>
+    public static InvalidOperationException SecondPut(KeyRange key) =>
         new(
-            $"The function of a transaction put {Show(key)} twice, and the second value may come from a read before the first put, as in a transfer from an account to itself. Nothing was applied. Make each change with t.UpdateAsync, or read the key again after the first put, or put it only once."
+            $"The function of a transaction put a second value as {Show(key)}, which could undo the first, as in a transfer from an account to itself. Nothing was applied. Make each change of this key with t.UpdateAsync, and compute the new value from the one that it passes to you. Or put the key only once."
+        );
+
+    public static InvalidOperationException OfOtherStore(string what, string name) =>
+        new(
+            $"The {what} '{name}' belongs to another store than the transaction, and a transaction reads and writes only one store. Nothing was applied. Create the {what} with the store on which you call CommitAsync, or use it outside of the transaction."
         );
 
     public static InvalidOperationException ChangedByEarlierRun(KeyRange key) =>

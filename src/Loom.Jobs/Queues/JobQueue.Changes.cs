@@ -40,6 +40,12 @@ public sealed partial class JobQueue
         throw JobErrors.KeepsChanging($"The job {id}", MaxTries);
     }
 
+    private void RequireSameStore(LoomTransaction transaction)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        transaction.RequireStore(Store, "queue", Name);
+    }
+
     /// <summary>
     /// Adds the change of a job to the caller's transaction. That transaction reads the job, so it runs again if the
     /// job changes before the commit.

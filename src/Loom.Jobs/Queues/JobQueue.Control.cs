@@ -79,7 +79,7 @@ public sealed partial class JobQueue
     /// <summary>Implements <see cref="LoomTransactionJobExtensions.Cancel"/>.</summary>
     internal void Cancel(LoomTransaction transaction, string id)
     {
-        ArgumentNullException.ThrowIfNull(transaction);
+        RequireSameStore(transaction);
         JobKeys.CheckId(id, nameof(id));
         _ = PlanAsync(transaction, id, job => CancelOf(job) ?? []);
     }

@@ -9,7 +9,7 @@ public sealed partial class JobQueue
     /// <summary>Implements <see cref="LoomTransactionJobExtensions.Enqueue"/>.</summary>
     internal string Enqueue<T>(LoomTransaction transaction, T payload, JobOptions? options = null)
     {
-        ArgumentNullException.ThrowIfNull(transaction);
+        RequireSameStore(transaction);
         transaction.LacksDate |= LacksDateFor(options);
         NewJob job = Prepare(payload, options);
         Operation mark = JobWrites.EnqueueMark;

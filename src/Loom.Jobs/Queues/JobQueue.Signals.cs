@@ -71,7 +71,7 @@ public sealed partial class JobQueue
     /// <summary>Implements <see cref="LoomTransactionJobExtensions.Signal"/>.</summary>
     internal void Signal<T>(LoomTransaction transaction, string id, T signal, string? signalId = null)
     {
-        ArgumentNullException.ThrowIfNull(transaction);
+        RequireSameStore(transaction);
         Sending sending = SignalOf(id, signal, signalId);
         _ = transaction.PlanAsync(async reader =>
         {

@@ -89,6 +89,25 @@ internal sealed class IdentityMapTests
     }
 
     [Test]
+    public async Task A_transfer_of_numbers_to_oneself_keeps_the_balance()
+    {
+        store = SuiteStore.Open();
+        string fromKey = "ann";
+        string toKey = "ann";
+        await store.PutAsync("ann", 100);
+
+        // sample: update-twice
+        await store.CommitAsync(async t =>
+        {
+            await t.UpdateAsync<int>(fromKey, balance => balance - 80);
+            await t.UpdateAsync<int>(toKey, balance => balance + 80); // gets 20 if the keys are equal
+        });
+        // end
+
+        Assert.That(await store.GetAsync<int>("ann"), Is.EqualTo(100));
+    }
+
+    [Test]
     public async Task Each_way_to_read_a_record_returns_the_same_object([Values] bool isPutFirst)
     {
         await OpenAsync();
@@ -144,6 +163,7 @@ internal sealed class IdentityMapTests
         await OpenAsync();
         Revision old = await accounts.PutAsync(1, new() { Balance = 1 });
         await accounts.PutAsync(1, new() { Balance = 2 });
+        await store.PutAsync("n", 0);
         await store.CommitAsync(async t =>
         {
             (await t.GetAsync(accounts, 1))!.Balance++;
@@ -152,7 +172,7 @@ internal sealed class IdentityMapTests
             await t.Query(accounts.All()).DeleteAsync();
             Assert.That(await t.GetAsync(accounts, 1), Is.Null);
 
-            t.Put("n", 1);
+            Assert.That(await t.GetAsync<int>("n"), Is.Zero);
             t.Put("n"u8.ToArray(), "2"u8.ToArray());
             Assert.That(await t.GetAsync<int>("n"), Is.EqualTo(2));
         });
@@ -166,7 +186,8 @@ internal sealed class IdentityMapTests
         {
             await foreach (LoomRecord<int, Account> payer in t.Query(accounts.All()))
             {
-                t.Put(accounts, payer.Key, new() { Balance = payer.Value.Balance - 1 });
+                payer.Value.Balance--;
+                t.Put(accounts, payer.Key, payer.Value);
                 await t.UpdateAsync(accounts, 2, bank => new() { Balance = bank!.Balance + 1 });
             }
         });
@@ -175,7 +196,7 @@ internal sealed class IdentityMapTests
     }
 
     [Test]
-    public async Task A_put_that_may_undo_an_earlier_put_is_refused_and_the_advice_works([Range(0, 4)] int way)
+    public async Task A_second_put_of_another_object_is_refused_and_the_advice_works([Range(0, 10)] int way)
     {
         store = SuiteStore.Open();
         LoomMap<int, Item> stock = store.Map<int, Item>("stock");
@@ -205,6 +226,45 @@ internal sealed class IdentityMapTests
                 Item?[] read = [await stock.GetAsync(1), await stock.GetAsync(1)];
                 Assert.Catch(() => Move(t, read[0], read[1]));
             },
+            async t =>
+            {
+                // A read between the puts does not make the second value current.
+                int[] read = [await t.GetAsync<int>("n"), await t.GetAsync<int>("n")];
+                t.Put("n", read[0] - 80);
+                await t.GetAsync<int>("n");
+                t.Put("n", read[1] + 80);
+            },
+            async t =>
+            {
+                Item? once = await t.GetAsync(stock, 1);
+                Move(t, once, once);
+            },
+            async t =>
+            {
+                Item? item = await t.GetAsync(stock, 1);
+                t.Put(stock, 1, Add(item, -80));
+                t.Delete(stock, 1);
+                t.Put(stock, 1, Add(item, 80));
+            },
+            t =>
+            {
+                t.Insert(stock, 2, new("pear", 1));
+                t.Put(stock, 2, new("pear", 2));
+                return Task.CompletedTask;
+            },
+            t =>
+            {
+                // Through a client, the update is still reading when the put comes.
+                Task update = t.UpdateAsync(stock, 1, from => Add(from, -80));
+                t.Put(stock, 1, new("apple", 180));
+                return update;
+            },
+            t =>
+            {
+                t.Put("n"u8.ToArray(), "20"u8.ToArray());
+                t.Put("n"u8.ToArray(), "180"u8.ToArray());
+                return Task.CompletedTask;
+            },
         ];
 
         await Assert.ThatAsync(() => store.CommitAsync(ways[way]), Advises("t.UpdateAsync"));
@@ -212,10 +272,10 @@ internal sealed class IdentityMapTests
         {
             await t.UpdateAsync(stock, 1, from => Add(from, -80));
             await t.UpdateAsync(stock, 1, to => Add(to, 80));
-            t.Put(stock, 1, Add(await t.GetAsync(stock, 1), -80));
-            t.Put(stock, 1, Add(await t.GetAsync(stock, 1), 80));
+            await t.UpdateAsync<int>("n", from => from - 80);
+            await t.UpdateAsync<int>("n", to => to + 80);
         });
-        Assert.That((await stock.GetAsync(1))!.Count, Is.EqualTo(100));
+        Assert.That(((await stock.GetAsync(1))!.Count, await store.GetAsync<int?>("n")), Is.EqualTo((100, 0)));
 
         static Item Add(Item? item, int count) => item! with { Count = item.Count + count };
 
@@ -224,6 +284,51 @@ internal sealed class IdentityMapTests
             t.Put(stock, 1, Add(from, -80));
             t.Put(stock, 1, Add(to, 80));
         }
+    }
+
+    [Test]
+    public async Task A_put_after_a_delete_and_a_second_put_of_the_same_object_are_allowed()
+    {
+        await OpenAsync();
+        Item item = new("apple", 1);
+        await store.CommitAsync(async t =>
+        {
+            t.Delete(accounts, 1);
+            t.Put(accounts, 1, new() { Balance = 1 });
+            Account updated = (await t.UpdateAsync(accounts, 1, old => new() { Balance = old!.Balance + 1 }))!;
+            updated.Balance++;
+            t.Put(accounts, 1, updated);
+
+            t.Put(accounts, 2, new() { Balance = 4 });
+            t.Delete(accounts, 2);
+            t.Insert(accounts, 2, new() { Balance = 5 });
+
+            t.Put("item", item);
+            t.Put("item", item);
+        });
+
+        Assert.That((await BalanceAsync(1), await BalanceAsync(2)), Is.EqualTo((3, 5)));
+    }
+
+    [Test]
+    public async Task A_function_that_debits_and_then_returns_without_a_write_is_not_refused()
+    {
+        await OpenAsync();
+
+        string result = await store.CommitAsync(async t =>
+        {
+            Account account = (await t.GetAsync(accounts, 1))!;
+            account.Balance -= 500;
+            if (account.Balance < 0)
+            {
+                return "not enough money";
+            }
+
+            t.Put(accounts, 1, account);
+            return "paid";
+        });
+
+        Assert.That((result, await BalanceAsync(1)), Is.EqualTo(("not enough money", 100)));
     }
 
     [TestCase(0, "Account.Balance")]
@@ -290,7 +395,7 @@ internal sealed class IdentityMapTests
             t.Put("title", (await t.GetAsync<Report[]>("reports"))![0].Heading);
         });
         await Assert.ThatAsync(
-            () => store.CommitAsync(async t => (await t.GetAsync(old, 1))!.Balance++),
+            () => store.CommitAsync(async t => t.Put("copy", (await t.GetAsync(old, 1))!.Balance++)),
             Advises("Account.Balance")
         );
     }

@@ -35,13 +35,9 @@ internal sealed class ModelMap
         HashSet<int> put = [];
         foreach (Step step in steps)
         {
-            // Without this read, Loom may refuse the second put of a key as a lost update.
-            if (step.PutKey is { } key && !put.Add(key) && step.ReadAgain is { } read)
-            {
-                await read(t);
-            }
-
-            seen.Add(await step.Run(t));
+            // Loom refuses a second put of a key.
+            bool isSecondPut = step.PutKey is { } key && !put.Add(key);
+            seen.Add(await (isSecondPut ? step.RunAsUpdate! : step.Run)(t));
         }
 
         return [.. seen];
@@ -99,16 +95,13 @@ internal sealed class ModelMap
             }
         );
 
-    private Step Put(int key, Post post) =>
-        Put(key, post, t => t.Put(map, key, post)) with
-        {
-            ReadAgain = t => t.GetAsync(map, key).AsTask(),
-        };
+    private Step Put(int key, Post post) => Put(key, post, t => t.Put(map, key, post));
 
     private Step Put(int key, Post post, Action<LoomTransaction> run) =>
         Write(run, () => model[key] = post) with
         {
             PutKey = key,
+            RunAsUpdate = Write(t => _ = t.UpdateAsync(map, key, _ => post), () => { }).Run,
         };
 
     /// <summary>Returns a query, and a lazy sequence of the keys that it finds in the dictionary.</summary>
@@ -138,6 +131,6 @@ internal sealed class ModelMap
     {
         public int? PutKey { get; init; }
 
-        public Func<LoomTransaction, Task>? ReadAgain { get; init; }
+        public Func<LoomTransaction, Task<string>>? RunAsUpdate { get; init; }
     }
 }

@@ -72,7 +72,7 @@ internal sealed class TransactionModelTests
             {
                 LoomPage<int, User> page = await people.ByAge.All().ToPageAsync(120, cursor);
                 paged.AddRange(page.Items.Select(record => record.Key));
-                t.Put(people.Map, page.Items[0].Key, new User(null, 2));
+                await t.UpdateAsync(people.Map, page.Items[0].Key, _ => new User(null, 2));
                 Assert.That(await people.ByAge.EqualTo(2).KeysAsync(), Does.Contain(page.Items[0].Key));
                 cursor = page.NextCursor;
             } while (cursor is not null);

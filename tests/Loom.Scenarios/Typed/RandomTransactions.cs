@@ -34,12 +34,6 @@ internal sealed class RandomTransactions : TypedWorkload
         {
             (StepKind kind, int key) = (random.GetItems(Kinds, 1)[0], random.Next(Keys));
             int number = kind is StepKind.Put or StepKind.Index ? random.Next(Groups) : random.Next(key + 1, Keys + 1);
-            if (kind == StepKind.Put && steps.Exists(step => step.Kind == StepKind.Put && step.Key == key))
-            {
-                // Without this read, Loom may refuse the second put as a lost update.
-                steps.Add(new Step(StepKind.Get, key, 0, []));
-            }
-
             steps.Add(new Step(kind, key, number, []));
             if (kind == StepKind.Get && random.Next(2) == 0)
             {
@@ -58,7 +52,16 @@ internal sealed class RandomTransactions : TypedWorkload
             string[] seen = [];
             if (step.Kind == StepKind.Put)
             {
-                t.Put(rows, step.Key, new Row(step.Number, $"{plan.Id}.{done.Count}"));
+                Row row = new(step.Number, $"{plan.Id}.{done.Count}");
+                if (done.Exists(earlier => earlier.Kind == StepKind.Put && earlier.Key == step.Key))
+                {
+                    // Loom refuses a second put of a key.
+                    await t.UpdateAsync(rows, step.Key, _ => row);
+                }
+                else
+                {
+                    t.Put(rows, step.Key, row);
+                }
             }
             else if (step.Kind == StepKind.Delete)
             {

@@ -121,23 +121,15 @@ internal sealed class CommitCall : IDisposable
     /// <summary>Runs a transaction's function up to its first await, and returns the task for the rest.</summary>
     private static ValueTask StartAsync(Delegate function, LoomTransaction builder)
     {
-        builder.Reads.BeginFirstTurn();
-        try
+        switch (function)
         {
-            switch (function)
-            {
-                case Action<LoomTransaction> action:
-                    action(builder);
-                    return ValueTask.CompletedTask;
-                case Func<LoomTransaction, Task> asTask:
-                    return new ValueTask(asTask(builder));
-                default:
-                    return ((Func<LoomTransaction, ValueTask>)function)(builder);
-            }
-        }
-        finally
-        {
-            builder.Reads.EndFirstTurn();
+            case Action<LoomTransaction> action:
+                action(builder);
+                return ValueTask.CompletedTask;
+            case Func<LoomTransaction, Task> asTask:
+                return new ValueTask(asTask(builder));
+            default:
+                return ((Func<LoomTransaction, ValueTask>)function)(builder);
         }
     }
 

@@ -5,8 +5,8 @@ using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 
 namespace Loom;
 
-// The calls with string keys, typed values and maps. They always use the transaction's store, and not the store with
-// which a map was created.
+// The calls with string keys, typed values and maps. They have the rights of the transaction's user, also if a map was
+// created with a view of the store for another user.
 public sealed partial class LoomTransaction
 {
     /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte})"/>
@@ -48,7 +48,7 @@ public sealed partial class LoomTransaction
     )
         where TKey : notnull
     {
-        ArgumentNullException.ThrowIfNull(map);
+        RequireOwn(map);
         string id = map.Layout.IdOf(key);
         Reader reader = Reader.Pinned();
         KeyValue? pair = await reader.GetValueAsync(map.Layout.KeyOf(id)).ConfigureAwait(false);
@@ -75,7 +75,7 @@ public sealed partial class LoomTransaction
     >(LoomMap<TKey, TValue> map, TKey key)
         where TKey : notnull
     {
-        ArgumentNullException.ThrowIfNull(map);
+        RequireOwn(map);
         string id = map.Layout.IdOf(key);
         Reader reader = Reader.Pinned();
         KeyValue? pair = await reader.GetAsync(map.Layout.KeyOf(id)).ConfigureAwait(false);
@@ -90,7 +90,7 @@ public sealed partial class LoomTransaction
     public LoomQuery<TKey, TValue> Query<TKey, TValue>(LoomQuery<TKey, TValue> query)
     {
         ArgumentNullException.ThrowIfNull(query);
-        return query.Through(Reader);
+        return query.Through(this);
     }
 
     /// <summary>
@@ -103,7 +103,8 @@ public sealed partial class LoomTransaction
     /// that.
     /// </remarks>
     /// <param name="key">The key.</param>
-    /// <param name="value">The value. It is serialized now, so put it again if you change it afterwards.</param>
+    /// <param name="value">The value. It is serialized now, so put it again if you change it afterwards. A second put of
+    /// another object under this key fails the transaction: use <c>UpdateAsync</c> for that.</param>
     /// <param name="lease">A lease whose end deletes the key.</param>
     /// <example>
     /// <code>
@@ -130,7 +131,8 @@ public sealed partial class LoomTransaction
     /// </remarks>
     /// <param name="map">The map.</param>
     /// <param name="key">The key of the record.</param>
-    /// <param name="value">The value. It is serialized now, so put it again if you change it afterwards.</param>
+    /// <param name="value">The value. It is serialized now, so put it again if you change it afterwards. A second put of
+    /// another object under this key fails the transaction: use <c>UpdateAsync</c> for that.</param>
     /// <param name="lease">A lease whose end deletes the record.</param>
     public void Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         LoomMap<TKey, TValue> map,
@@ -140,7 +142,7 @@ public sealed partial class LoomTransaction
     )
         where TKey : notnull
     {
-        ArgumentNullException.ThrowIfNull(map);
+        RequireOwn(map);
         RequireFence(map.Fence);
         PutRecord(map.Layout, key, value, Named(lease));
     }
@@ -158,7 +160,7 @@ public sealed partial class LoomTransaction
     )
         where TKey : notnull
     {
-        ArgumentNullException.ThrowIfNull(map);
+        RequireOwn(map);
         RequireFence(map.Fence);
         PutRecord(map.Layout, key, value, LeaseFor(map.Name, timeToLive));
     }
@@ -179,7 +181,7 @@ public sealed partial class LoomTransaction
     )
         where TKey : notnull
     {
-        ArgumentNullException.ThrowIfNull(map);
+        RequireOwn(map);
         RequireFence(map.Fence);
         string id = map.Layout.IdOf(key);
         NewRecord next = map.Layout.Prepare(id, value);
@@ -202,7 +204,7 @@ public sealed partial class LoomTransaction
     )
         where TKey : notnull
     {
-        ArgumentNullException.ThrowIfNull(map);
+        RequireOwn(map);
         RequireFence(map.Fence);
         string id = map.Layout.IdOf(key);
         lock (Reads.Gate)
@@ -244,7 +246,7 @@ public sealed partial class LoomTransaction
     )
         where TKey : notnull
     {
-        ArgumentNullException.ThrowIfNull(map);
+        RequireOwn(map);
         ArgumentNullException.ThrowIfNull(update);
         RequireFence(map.Fence);
         string id = map.Layout.IdOf(key);
@@ -263,6 +265,13 @@ public sealed partial class LoomTransaction
                 return (await write(reader).ConfigureAwait(false), true);
             })
             .AsTask();
+
+    private void RequireOwn<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(LoomMap<TKey, TValue> map)
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        RequireStore(map.Store, "map", map.Name);
+    }
 
     private void PutValue<T>(string key, T value, LeaseId? lease)
     {
@@ -324,14 +333,10 @@ public sealed partial class LoomTransaction
         }
     }
 
-    /// <summary>Makes the value of the last write the object of its key, or fails the transaction if it loses an update.</summary>
+    /// <summary>Makes the value of the last write the object of its key, or fails the transaction if it is a second one.</summary>
     private void NotePut(KeyRange key, TrackedValue value)
     {
-        if (Reads.Objects.WouldLoseUpdate(key, value))
-        {
-            throw Reads.Refuse(TransactionErrors.LosesOwnPut(key));
-        }
-
+        Reads.RequireNoOtherPut(key, value);
         Reads.NotePut(key, value, Reads.Writes.Count);
     }
 

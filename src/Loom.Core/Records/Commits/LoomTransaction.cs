@@ -10,8 +10,9 @@ namespace Loom;
 /// </summary>
 /// <remarks>
 /// <para>A transaction has one object for each key: a second read returns the object of the first, or the one that you
-/// have put since. The commit fails with <see cref="InvalidOperationException"/> if you have changed such an object and
-/// not put it, or if a read is still under way.</para>
+/// have put since. The commit fails with <see cref="InvalidOperationException"/> if you put a second object under one
+/// key, or pass a map, query or queue of another store. If the function has written, the commit also fails if you have
+/// changed an object and not put it, or if a read is still under way.</para>
 /// A transaction may have 50,000 operations and 1.5 MiB by default. Its function may read 10,000 separate keys and
 /// ranges, and a range or query may have any number of keys. After the function has returned, every method throws
 /// <see cref="InvalidOperationException"/>. To abort the transaction, throw an exception.
@@ -20,7 +21,34 @@ public sealed partial class LoomTransaction
 {
     private List<MapIndexes>? maps;
 
-    internal LoomTransaction(TransactionReads reads) => Reads = reads;
+    internal LoomTransaction(TransactionReads reads)
+    {
+        Reads = reads;
+        reads.Owner = this;
+    }
+
+    /// <summary>
+    /// The transaction whose function has called this code, or null if there is none. An event bus or a repository uses
+    /// it to write in its caller's transaction, without a parameter in each layer.
+    /// </summary>
+    /// <remarks>
+    /// It flows across awaits, and is also set in the function of <c>UpdateAsync</c> and of a job's
+    /// <c>CompleteAsync</c>. Each run of a function has a new transaction, so do not keep it in a field. It is null
+    /// once the function has ended, also in a task that the function has started.
+    /// </remarks>
+    /// <example>
+    /// <code>
+    /// if (LoomTransaction.Current is { } t)
+    /// {
+    ///     t.Enqueue(events, message);
+    /// }
+    /// else
+    /// {
+    ///     await events.EnqueueAsync(message);
+    /// }
+    /// </code>
+    /// </example>
+    public static LoomTransaction? Current => (LoomTransaction?)TransactionReads.Current?.Owner;
 
     internal TransactionReads Reads { get; }
 
@@ -48,8 +76,15 @@ public sealed partial class LoomTransaction
     /// <param name="value">The value. Do not change its bytes until the commit has returned.</param>
     /// <param name="lease">A lease whose end deletes the key. By default, a key that the function has read keeps its
     /// time to live, and any other has none.</param>
-    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, LeaseId lease = default) =>
-        Put(key, value, Named(lease), keep: null);
+    public void Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, LeaseId lease = default)
+    {
+        TrackedRecord<ReadOnlyMemory<byte>> tracked = new(value, RawBytes<ReadOnlyMemory<byte>>.Instance!);
+        lock (Reads.Gate)
+        {
+            Put(key, value, Named(lease), keep: null);
+            NotePut(KeyRange.Single(key), tracked);
+        }
+    }
 
     /// <summary>Deletes a key when the transaction commits. A key that does not exist is no error.</summary>
     public void Delete(ReadOnlyMemory<byte> key) => Delete(KeyRange.Single(key));
@@ -87,6 +122,19 @@ public sealed partial class LoomTransaction
         {
             Reads.ThrowIfEnded();
             Reads.Writes.Add(write);
+        }
+    }
+
+    /// <summary>Fails the transaction if a map or a queue belongs to another store.</summary>
+    /// <param name="store">The store with which the map or queue was created.</param>
+    /// <param name="what">"map" or "queue", for the message.</param>
+    /// <param name="name">The name of the map or queue.</param>
+    internal void RequireStore(ILoomStore store, string what, string name)
+    {
+        Reads.ThrowIfEnded();
+        if (!Reads.IsOn(store))
+        {
+            throw Reads.Refuse(TransactionErrors.OfOtherStore(what, name));
         }
     }
 

@@ -23,6 +23,8 @@ internal sealed class TrackedRecord<T>(T value, ILoomSerializer<T> serializer) :
 
     public override object? MutableObject { get; } = !typeof(T).IsValueType && CanChange(value) ? value : null;
 
+    public override object? Identity => typeof(T).IsValueType || value is string or ValueType ? null : value;
+
     public override bool IsShareable => IsShareableType;
 
     private ILoomSerializer<T> Serializer => serializer;

@@ -1,0 +1,195 @@
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Jobs.Tests;
+
+/// <summary>X2: code that a function calls can reach its transaction, and a transaction keeps to its own store.</summary>
+[OnEachStore]
+internal sealed class CurrentTransactionTests
+{
+    [Test]
+    public async Task A_bus_that_writes_directly_is_refused_and_the_advice_works()
+    {
+        ILoomStore store = SuiteStore.Open();
+        JobQueue events = store.Jobs("events");
+        EventBus bus = new(events);
+
+        await Assert.ThatAsync(
+            () => store.CommitAsync(async _ => await events.EnqueueAsync(new Sold(1))),
+            Throws.InvalidOperationException.With.Message.Contains("LoomTransaction.Current")
+        );
+        await Assert.ThatAsync(
+            () =>
+                store.CommitAsync(async _ =>
+                {
+                    await bus.PublishAsync(new Sold(2));
+                    throw new FormatException();
+                }),
+            Throws.TypeOf<FormatException>()
+        );
+        Assert.That(await WaitingAsync(events), Is.Zero);
+
+        await store.CommitAsync(async t =>
+        {
+            t.Put("stock", 1);
+            await Task.Yield();
+            await bus.PublishAsync(new Sold(3));
+        });
+        await bus.PublishAsync(new Sold(4));
+
+        Assert.That((await store.GetAsync<int>("stock"), await WaitingAsync(events)), Is.EqualTo((1, 2)));
+    }
+
+    [Test]
+    public async Task Each_call_of_a_group_has_its_own_transaction([Values] bool isUpdate)
+    {
+        ILoomStore store = SuiteStore.Open();
+
+        await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => isUpdate ? UpdateAsync() : CommitAsync()));
+
+        Assert.That(await store.ListAsync<int>("seen/").CountAsync(), Is.EqualTo(10));
+
+        Task UpdateAsync() => store.UpdateAsync<int>("n", Note);
+
+        Task CommitAsync() =>
+            store.CommitAsync(async t =>
+            {
+                await t.UpdateAsync<int>("n", Note);
+                Assert.That(LoomTransaction.Current, Is.SameAs(t));
+            });
+
+        static int Note(int n)
+        {
+            LoomTransaction.Current!.Put($"seen/{n}", n);
+            return n + 1;
+        }
+    }
+
+    [Test]
+    public async Task A_task_that_outlives_the_function_has_no_transaction_and_cannot_use_the_old_one()
+    {
+        ILoomStore store = SuiteStore.Open();
+        TaskCompletionSource committed = new();
+        Task<LoomTransaction?> later = null!;
+        LoomTransaction ended = null!;
+
+        await store.CommitAsync(t =>
+        {
+            ended = t;
+            later = CurrentAfterAsync(committed.Task);
+        });
+        committed.SetResult();
+
+        Assert.That(await later, Is.Null);
+        Assert.That(LoomTransaction.Current, Is.Null);
+        Assert.That(() => ended.Enqueue(store.Jobs("events"), new Sold(1)), Throws.InvalidOperationException);
+
+        static async Task<LoomTransaction?> CurrentAfterAsync(Task task)
+        {
+            await task;
+            return LoomTransaction.Current;
+        }
+    }
+
+    [Test]
+    public async Task The_completion_of_a_job_is_the_current_transaction()
+    {
+        ILoomStore store = SuiteStore.Open();
+        JobQueue jobs = store.Jobs("q");
+        JobQueue events = store.Jobs("events");
+        await jobs.EnqueuePlainAsync(1);
+        await using ManualWorker worker = jobs.OpenManualWorker();
+        JobContext job = await worker.NextAsync();
+
+        await job.CompleteAsync(_ => new EventBus(events).PublishAsync(new Sold(1)));
+
+        Assert.That(await WaitingAsync(events), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task What_belongs_to_another_store_is_refused_and_the_advice_works()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await using LoomStore other = ImmediateNode.OpenStore(out _);
+        await using LockHandle hold = await store.LockAsync("lock");
+        await store.Jobs("q").EnqueueAsync(new Sold(0), new JobOptions { Id = "id" });
+
+        foreach (Func<LoomTransaction, Task> call in CallsWith(other))
+        {
+            await Assert.ThatAsync(
+                () =>
+                    store.CommitAsync(t =>
+                    {
+                        t.Put("half", 1);
+                        Assert.CatchAsync(() => call(t));
+                    }),
+                Throws.InvalidOperationException.With.Message.Contains("another store")
+            );
+        }
+
+        Assert.That(await store.ExistsAsync("half"), Is.False);
+        foreach (Func<LoomTransaction, Task> call in CallsWith(store))
+        {
+            await hold.Fenced.CommitAsync(call);
+        }
+
+        Assert.That(await store.Map<int, Sold>("sold").All().KeysAsync(), Is.EqualTo([1, 2, 3, 4]));
+    }
+
+    private static Func<LoomTransaction, Task>[] CallsWith(ILoomStore store)
+    {
+        LoomMap<int, Sold> map = store.Map<int, Sold>("sold");
+        LoomIndex<int, int, Sold> index = map.AddIndex("count", sold => sold.Count);
+        JobQueue queue = store.Jobs("q");
+        Sold one = new(1);
+        Action<LoomTransaction>[] writes =
+        [
+            t => t.Put(map, 1, one),
+            t => t.Put(map, 2, one, TimeSpan.FromDays(1)),
+            t => t.Insert(map, 3, one),
+            t => t.Delete(map, 5),
+            t => t.Enqueue(queue, one),
+            t => t.Signal(queue, "id", one),
+            t => t.Cancel(queue, "id"),
+        ];
+        return
+        [
+            .. writes.Select(AsAsync),
+            t => t.UpdateAsync(map, 4, _ => one),
+            t => t.GetAsync(map, 1).AsTask(),
+            t => t.GetRecordAsync(map, 1).AsTask(),
+            t => t.Query(map.All()).CountAsync().AsTask(),
+            t => t.Query(index.EqualTo(7)).DeleteAsync(),
+        ];
+
+        static Func<LoomTransaction, Task> AsAsync(Action<LoomTransaction> write) =>
+            t =>
+            {
+                write(t);
+                return Task.CompletedTask;
+            };
+    }
+
+    private static async Task<long> WaitingAsync(JobQueue queue) => (await queue.GetStatusAsync()).Waiting;
+
+    [JobKind("sold")]
+    private sealed record Sold(int Count);
+
+    // sample: current
+    public sealed class EventBus(JobQueue events)
+    {
+        public async Task PublishAsync<T>(T message)
+        {
+            if (LoomTransaction.Current is { } t)
+            {
+                t.Enqueue(events, message); // exists only if the caller's transaction commits
+            }
+            else
+            {
+                await events.EnqueueAsync(message);
+            }
+        }
+    }
+    // end
+}
