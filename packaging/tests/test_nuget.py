@@ -51,7 +51,7 @@ class Packages(Case):
 
     def test_each_package_has_its_own_readme_an_icon_tags_and_symbols(self):
         # The analyzer ships inside Loom.Jobs.
-        projects = [one for one in REPOSITORY.glob("src/*/*.csproj") if one.stem != "Loom.Jobs.Analyzers"]
+        projects = [one for one in REPOSITORY.glob("src/*/*.csproj") if one.stem != "Loom.Analyzers"]
         self.assertEqual(len(list(self.feed.glob("*.nupkg"))), len(projects))
         tags = set()
         for name in [*LIBRARIES, "loom"]:

@@ -1,0 +1,138 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+using Microsoft.CodeAnalysis.Operations;
+using static Loom.Analyzers.Code.Variables;
+
+namespace Loom.Analyzers.Code;
+
+/// <summary>
+/// Finds the code of a method and the uses of a symbol, in any file of the project. It is not thread-safe.
+/// </summary>
+internal sealed class ProjectSource(SemanticModel file, CancellationToken token)
+{
+    // With one model for each file, a piece of code is always the same operation object.
+    private readonly Dictionary<SyntaxTree, SemanticModel> models = new() { [file.SyntaxTree] = file };
+    private readonly Dictionary<ISymbol, List<IOperation>> uses = new(SymbolEqualityComparer.Default);
+
+    /// <summary>Returns the code of a method, or null if the project does not have it.</summary>
+    public IOperation? BodyOf(IMethodSymbol? method) =>
+        method is null
+            ? null
+            : DeclarationsOf(method.PartialImplementationPart ?? method)
+                .Where(one =>
+                    one
+                        is BaseMethodDeclarationSyntax
+                            or LocalFunctionStatementSyntax
+                            or AccessorDeclarationSyntax
+                            or ArrowExpressionClauseSyntax
+                )
+                .Select(OperationOf)
+                .FirstOrDefault();
+
+    /// <summary>Returns the code of a lambda or a method group, also if a local variable holds it.</summary>
+    public IOperation? BodyOf(IOperation? function) =>
+        OriginOf(function) switch
+        {
+            IAnonymousFunctionOperation lambda => lambda,
+            IMethodReferenceOperation group => BodyOf(group.Method),
+            _ => null,
+        };
+
+    /// <summary>Returns the code that a call runs, or null if it is not known.</summary>
+    public IOperation? CalleeOf(IInvocationOperation call) =>
+        call.TargetMethod.MethodKind == MethodKind.DelegateInvoke ? BodyOf(call.Instance) : BodyOf(call.TargetMethod);
+
+    /// <summary>Returns the expressions that name a variable, or that call or name a method.</summary>
+    public List<IOperation> UsesOf(ISymbol symbol)
+    {
+        if (!uses.TryGetValue(symbol, out List<IOperation>? found))
+        {
+            found =
+            [
+                .. ScopeOf(symbol)
+                    .SelectMany(scope => scope.DescendantNodes())
+                    .OfType<SimpleNameSyntax>()
+                    .Where(name => name.Identifier.ValueText == symbol.Name)
+                    .Select(name => name.AncestorsAndSelf().Select(OperationOf).FirstOrDefault(one => one is not null))
+                    .OfType<IOperation>()
+                    .Where(use => AreSame(symbol, NamedBy(use))),
+            ];
+            uses[symbol] = found;
+        }
+
+        return found;
+    }
+
+    /// <summary>Returns the values that a variable gets, from its initializer and from assignments.</summary>
+    public IEnumerable<IOperation> ValuesOf(ISymbol variable)
+    {
+        IEnumerable<IOperation?> initial = DeclarationsOf(variable)
+            .SelectMany(one => one.ChildNodes())
+            .OfType<EqualsValueClauseSyntax>()
+            .Select(one => (OperationOf(one) as ISymbolInitializerOperation)?.Value);
+        IEnumerable<IOperation?> assigned = UsesOf(variable)
+            .Select(use => use.Parent is IAssignmentOperation write && write.Target == use ? write.Value : null);
+        return initial.Concat(assigned).OfType<IOperation>().Select(one => one.Unwrapped());
+    }
+
+    /// <summary>Returns the operations that change the value at a path, or a part of it.</summary>
+    public IEnumerable<IOperation> WritesOf(List<ISymbol> path) =>
+        UsesOf(path[0])
+            .SelectMany(use => use.AncestorsInFunction().Prepend(use))
+            .Where(write => PathsChangedBy(write).Any(changed => Overlap(changed, path)));
+
+    /// <summary>Returns what an operation changes, also through a method of an object of the project.</summary>
+    public IEnumerable<List<ISymbol>> PathsChangedBy(IOperation write)
+    {
+        (IOperation? instance, IMethodSymbol? method) = write switch
+        {
+            IInvocationOperation call => (call.Instance, call.TargetMethod),
+            IMethodReferenceOperation group => (group.Instance, group.Method),
+            _ => (null, null),
+        };
+        if (PathOf(instance) is { Count: > 0 } owner && BodyOf(method) is { } body)
+        {
+            return body.Descendants()
+                .Select(one => PathOf(TargetOf(one)))
+                .Where(path => path.FirstOrDefault() is IFieldSymbol or IPropertySymbol)
+                .Select(path => owner.Concat(path).ToList());
+        }
+
+        return [PathOf(TargetOf(write))];
+    }
+
+    private static ISymbol? NamedBy(IOperation use) =>
+        (use as IInvocationOperation)?.TargetMethod ?? (use as IMemberReferenceOperation)?.Member ?? SymbolOf(use);
+
+    private IEnumerable<SyntaxNode> ScopeOf(ISymbol symbol) =>
+        symbol.DeclaredAccessibility is Accessibility.Private or Accessibility.NotApplicable
+        && symbol.ContainingType is { } owner
+            ? DeclarationsOf(owner)
+            : file
+                .Compilation.SyntaxTrees.Where(tree => tree.GetText(token).ToString().Contains(symbol.Name))
+                .Select(tree => tree.GetRoot(token));
+
+    private IEnumerable<SyntaxNode> DeclarationsOf(ISymbol symbol) =>
+        symbol
+            .OriginalDefinition.DeclaringSyntaxReferences.Where(one =>
+                file.Compilation.ContainsSyntaxTree(one.SyntaxTree)
+            )
+            .Select(one => one.GetSyntax(token));
+
+    [SuppressMessage(
+        "MicrosoftCodeAnalysisPerformance",
+        "RS1030",
+        Justification = "Only the helpers that a workflow uses are bound."
+    )]
+    private IOperation? OperationOf(SyntaxNode node)
+    {
+        if (!models.TryGetValue(node.SyntaxTree, out SemanticModel? model))
+        {
+            model = file.Compilation.GetSemanticModel(node.SyntaxTree);
+            models[node.SyntaxTree] = model;
+        }
+
+        return model.GetOperation(node, token);
+    }
+}
