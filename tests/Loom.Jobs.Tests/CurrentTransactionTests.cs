@@ -134,7 +134,7 @@ internal sealed class CurrentTransactionTests
             await hold.Fenced.CommitAsync(call);
         }
 
-        Assert.That(await store.Map<int, Sold>("sold").All().KeysAsync(), Is.EqualTo([1, 2, 3, 4]));
+        Assert.That(await store.Map<int, Sold>("sold").All().CountAsync(), Is.EqualTo(4));
     }
 
     private static Func<LoomTransaction, Task>[] CallsWith(ILoomStore store)

@@ -31,19 +31,12 @@ internal sealed class CommitContractTests : ContractFixture
         LoomMap<int, int> map = Store.Map<int, int>(Prefix + "counts");
         LoomIndex<int, int, int> byCount = map.AddIndex("count", count => count);
         await map.PutAsync(0, 0);
-        ILoomStore other = Suite.OpenNeighbour();
+        LoomMap<int, int> ofOther = Suite.OpenNeighbour().Map<int, int>(map.Name);
 
         Revision[] revisions = await Task.WhenAll(
             Enumerable
                 .Range(1, 60)
-                .Select(id =>
-                    (id % 2 == 0 ? Store : other).CommitAsync(async t =>
-                    {
-                        int count = await t.GetAsync(map, 0) + 1;
-                        t.Put(map, 0, count);
-                        t.Put(map, id, count);
-                    })
-                )
+                .Select(id => CountAsync(id % 2 == 0 ? map : ofOther, id))
         );
 
         IReadOnlyList<LoomRecord<int, int>> stored = (await map.InRange(1, 61).ToPageAsync(100)).Items;
@@ -53,6 +46,14 @@ internal sealed class CommitContractTests : ContractFixture
             Is.EqualTo(Enumerable.Range(1, 60))
         );
         Assert.That(await byCount.EqualTo(60).CountAsync(), Is.EqualTo(2));
+
+        static Task<Revision> CountAsync(LoomMap<int, int> own, int id) =>
+            own.Store.CommitAsync(async t =>
+            {
+                int count = await t.GetAsync(own, 0) + 1;
+                t.Put(own, 0, count);
+                t.Put(own, id, count);
+            });
     }
 
     [Test]
@@ -71,7 +72,7 @@ internal sealed class CommitContractTests : ContractFixture
             _ = t.UpdateAsync<int>(Prefix + "n", n => n * 10);
             _ = t.UpdateAsync<int>(Prefix + "n", n => n + 2);
             _ = t.UpdateAsync<int>(Prefix + "m", m => m + 1);
-            t.Put(Prefix + "m", 7);
+            t.Delete(Prefix + "m");
         });
 
         Assert.That(
@@ -80,7 +81,7 @@ internal sealed class CommitContractTests : ContractFixture
         );
         Assert.That(await byName.All().CountAsync(), Is.EqualTo(1));
         Assert.That(await Store.GetAsync<int>(Prefix + "n"), Is.EqualTo(12));
-        Assert.That(await Store.GetAsync<int>(Prefix + "m"), Is.EqualTo(7));
+        Assert.That(await Store.GetAsync<int?>(Prefix + "m"), Is.Null);
     }
 
     [Test]

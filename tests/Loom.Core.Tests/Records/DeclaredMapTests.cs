@@ -20,12 +20,12 @@ internal sealed class DeclaredMapTests
     {
         await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), _ => { });
-        await test.Store.CommitAsync(t =>
+        await old.Users.Store.CommitAsync(t =>
             Enumerable.Range(0, 600).ToList().ForEach(key => t.Put(old.Users, key, new User($"u{key}", 1)))
         );
 
         await using Application next = await StartAsync(test.StartProcess(), Both);
-        long counted = await test.Store.CommitAsync(async t => await t.Query(next.Users.ByAge.EqualTo(1)).CountAsync());
+        long counted = await next.Users.Store.CommitAsync(async t => await t.Query(next.Users.ByAge.EqualTo(1)).CountAsync());
         Assert.That(counted, Is.EqualTo(600), "the first query waits for the build");
         for (int key = 0; key < 20; key++)
         {
@@ -59,7 +59,7 @@ internal sealed class DeclaredMapTests
 
         List<LoomRecord<int, User>> all = await old.Users.All().ToListAsync();
         Assert.That(all, Has.Count.EqualTo(20));
-        await test.Store.CommitAsync(t =>
+        await next.Users.Store.CommitAsync(t =>
         {
             t.Put(next.Users, all[0].Key, all[1].Value);
             t.Put(next.Users, all[1].Key, all[0].Value);

@@ -102,7 +102,7 @@ internal sealed class LoadTests
                 }
                 else
                 {
-                    t.Put(map, key, model[key] = step);
+                    model[key] = await t.UpdateAsync(map, key, _ => step);
                 }
             }
         });

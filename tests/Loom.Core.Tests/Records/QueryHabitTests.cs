@@ -25,7 +25,7 @@ internal sealed class QueryHabitTests
                 LoomPage<int, int> page = await t.Query(byPrice.All()).ToPageAsync(10, cursor);
                 foreach (LoomRecord<int, int> record in page.Items.Where(one => one.Key % 5 == 0))
                 {
-                    t.Put(prices, record.Key, record.Value + 1000);
+                    await t.UpdateAsync(prices, record.Key, _ => record.Value + 1000);
                 }
 
                 cursor = page.NextCursor;

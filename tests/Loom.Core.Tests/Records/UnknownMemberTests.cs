@@ -37,8 +37,9 @@ public sealed partial class UnknownMemberTests
         ["plain get and two puts"] = async (store, map) =>
             await store.CommitAsync(t =>
             {
-                t.Put(map, "k", map.Get("k")!);
-                t.Put(map, "k", Grow(map.Get("k")));
+                Site grown = Grow(map.Get("k"));
+                t.Put(map, "k", grown);
+                t.Put(map, "k", grown);
             }),
         ["query and put"] = async (store, map) =>
             await store.CommitAsync(async t => t.Put(map, "k", Grow((await map.All().FirstOrDefaultAsync())!.Value))),
