@@ -50,7 +50,7 @@ class Packages(Case):
         )
 
     def test_each_package_has_its_own_readme_an_icon_tags_and_symbols(self):
-        # The analyzer ships inside Loom.Jobs.
+        # The analyzer ships inside Loom.Core.
         projects = [one for one in REPOSITORY.glob("src/*/*.csproj") if one.stem != "Loom.Analyzers"]
         self.assertEqual(len(list(self.feed.glob("*.nupkg"))), len(projects))
         tags = set()
@@ -120,11 +120,34 @@ class Packages(Case):
         self.write_project(project, "Microsoft.NET.Sdk", "Library", ["Loom.Jobs"])
         self.assertIn("LOOMJOB001", run("dotnet", "build", project, "-v", "q", env=QUICK | {"RunAnalyzers": "true"}))
 
-    def test_the_packages_that_bring_jobs_do_not_exclude_its_analyzer(self):
-        for name in "Loom.AspNetCore", "Loom.Testing":
-            needed = dependencies(self.feed, name)["Loom.Jobs"]
-            self.assertNotIn("Analyzers", needed.get("exclude", ""))
-            self.assertRegex(needed.get("include", "All"), "All|Analyzers")
+    def test_the_store_the_client_and_the_web_package_each_bring_the_analyzer(self):
+        for name in "Loom.Store", "Loom.Client", "Loom.AspNetCore":
+            project = self.folder / f"Uses{name}"
+            project.mkdir()
+            (project / "Shop.cs").write_text(
+                """using Loom;
+
+                record Item(string Name) { public int Count { get; init; } = 3; }
+
+                class Shop(ILoomStore store)
+                {
+                    public Task Run() => store.CommitAsync(t => Array.ForEach(["a"], async key => await t.GetAsync<Item>(key)));
+                }"""
+            )
+            # As warnings, the errors do not fail the build.
+            (project / ".editorconfig").write_text("[*.cs]\ndotnet_diagnostic.LOOMTXN001.severity = warning\ndotnet_diagnostic.LOOMMAP001.severity = warning\n")
+            self.write_project(project, "Microsoft.NET.Sdk", "Library", [name])
+            output = run("dotnet", "build", project, "-v", "q", env=QUICK | {"RunAnalyzers": "true"})
+            self.assertIn("LOOMTXN001", output)
+            self.assertIn("LOOMMAP001", output)
+
+    def test_only_the_core_has_the_analyzer_and_no_package_excludes_it(self):
+        for name in LIBRARIES:
+            self.assertEqual("analyzers/dotnet/cs/Loom.Analyzers.dll" in opened(self.feed, name)[0], name == "Loom.Core")
+            for other, needed in dependencies(self.feed, name).items():
+                if other in LIBRARIES:
+                    self.assertNotIn("Analyzers", needed.get("exclude", ""))
+                    self.assertRegex(needed.get("include", "All"), "All|Analyzers")
 
     def test_a_program_that_refers_to_the_store_alone_runs(self):
         project = self.folder / "program"

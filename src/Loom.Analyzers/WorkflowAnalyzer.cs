@@ -24,8 +24,11 @@ public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
         context.EnableConcurrentExecution();
         context.RegisterCompilationStartAction(start =>
         {
-            JobHolders holders = new(start.Compilation);
-            start.RegisterSemanticModelAction(file => AnalyzeFile(file, holders));
+            if (!start.Compilation.GetTypesByMetadataName(Context).IsEmpty)
+            {
+                JobHolders holders = new(start.Compilation);
+                start.RegisterSemanticModelAction(file => AnalyzeFile(file, holders));
+            }
         });
     }
 

@@ -6,7 +6,7 @@ using Microsoft.CodeAnalysis.Operations;
 namespace Loom.Analyzers.Checks;
 
 /// <summary>
-/// The errors and warnings that the analyzer reports. docs/reference/analyzers.md explains each one. Users suppress
+/// The errors and warnings about workflows. docs/reference/analyzers.md explains each one. Users suppress
 /// them by id, so never change an id.
 /// </summary>
 internal static class Rules

@@ -23,7 +23,7 @@ internal sealed class SkippedAwaits(WorkflowCode code)
     {
         if (
             SymbolOf(operation) is { IsStatic: false } task
-            && DiscardedTasks.HasTasks(operation.Type)
+            && TaskFlow.HasTasks(operation.Type)
             && !IsLazy(operation)
             && RaceAround(operation, task) is { } race
         )
@@ -43,7 +43,7 @@ internal sealed class SkippedAwaits(WorkflowCode code)
         else if (
             operation is IInvocationOperation call
             && IsTask(call.Type)
-            && DiscardedTasks.VariableOf(call) is ILocalSymbol list
+            && TaskFlow.VariableOf(call) is ILocalSymbol list
             && IsLeftInList(call, list)
         )
         {
@@ -70,7 +70,7 @@ internal sealed class SkippedAwaits(WorkflowCode code)
             && OutcomeOf(start.StatementsAfter(), list) == Outcome.Leaves
             && code.Source.UsesOf(list).TrueForAll(use => use.Function() == start.Function())
             && HasEffect(call)
-            && new DiscardedTasks(code).IsAwaited(call);
+            && new TaskFlow(code.Source).IsAwaited(call);
     }
 
     private bool IsOverwritten(ILocalSymbol task, ISimpleAssignmentOperation write) =>
@@ -143,7 +143,7 @@ internal sealed class SkippedAwaits(WorkflowCode code)
         }
 
         return code.Source.UsesOf(task).TrueForAll(use => use.Function() == value.Function())
-            && new DiscardedTasks(code).IsAwaited(value)
+            && new TaskFlow(code.Source).IsAwaited(value)
             && OutcomeOf(value.StatementsAfter(), task) != Outcome.Awaits;
     }
 

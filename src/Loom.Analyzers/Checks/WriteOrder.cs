@@ -118,7 +118,7 @@ internal sealed class WriteOrder(WorkflowCode code, ISymbol variable)
     /// </summary>
     private IOperation? JoinOf(IOperation call)
     {
-        IEnumerable<IOperation> uses = DiscardedTasks.VariableOf(call) is { } task
+        IEnumerable<IOperation> uses = TaskFlow.VariableOf(call) is { } task
             ? code.Source.UsesOf(task).Where(use => use.EndsAfter(call))
             : [];
         IOperation? direct = uses.Prepend(call)

@@ -118,7 +118,7 @@ internal static class CatchFixes
         ];
         bool storesTasks = all.SelectMany(one => one.PartsInFunction())
             .Any(one =>
-                one is IInvocationOperation && site.Code.MayCallJob(one) && DiscardedTasks.VariableOf(one) is not null
+                one is IInvocationOperation && site.Code.MayCallJob(one) && TaskFlow.VariableOf(one) is not null
             );
         IOperation[][] ranges = storesTasks ? [rest] : [all, [call.Statement()]];
         foreach (IOperation[] statements in ranges.Where(CanMove))

@@ -1,4 +1,3 @@
-using Loom.Analyzers.Checks;
 using Loom.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -78,13 +77,13 @@ internal static class DiscardFixes
     private static IEnumerable<Fix> Await(IInvocationOperation call)
     {
         if (
-            DiscardedTasks.IsWrappedByMistake(call) || call.Parent is IExpressionStatementOperation { IsImplicit: true }
+            TaskFlow.IsWrappedByMistake(call) || call.Parent is IExpressionStatementOperation { IsImplicit: true }
         )
         {
             return [new Fix(AwaitTitle).Insert(call.Syntax.SpanStart, "await ")];
         }
 
-        ISymbol? stored = DiscardedTasks.VariableOf(call);
+        ISymbol? stored = TaskFlow.VariableOf(call);
         if (
             stored is not null
             && call.Consumer() is IAssignmentOperation write

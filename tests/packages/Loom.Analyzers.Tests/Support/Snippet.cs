@@ -41,16 +41,18 @@ internal sealed class Snippet(Document document)
         .AddProject("Shop", LanguageNames.CSharp)
         .WithCompilationOptions(new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary))
         .WithParseOptions(new CSharpParseOptions(LanguageVersion.Preview))
-        .AddMetadataReferences(
-            ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
-                .Split(Path.PathSeparator)
-                .Where(IsNeeded)
-                .Select(path => MetadataReference.CreateFromFile(path))
-        )
+        .AddMetadataReferences(References())
         .AddDocument("Shared.cs", Shared)
         .Project;
 
     private Task<ImmutableArray<Diagnostic>>? analysis;
+
+    /// <summary>Returns the assemblies that each snippet needs, and those with these names.</summary>
+    public static IEnumerable<MetadataReference> References(params string[] further) =>
+        ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
+            .Split(Path.PathSeparator)
+            .Where(path => IsNeeded(path) || further.Contains(Path.GetFileNameWithoutExtension(path)))
+            .Select(path => MetadataReference.CreateFromFile(path));
 
     public static Snippet Of(
         string body,
