@@ -79,7 +79,8 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
         }
 
         // A method that is checked itself has its error at its declaration.
-        IMethodSymbol? used = (part as IInvocationOperation)?.TargetMethod ?? (part as IMethodReferenceOperation)?.Method;
+        IMethodSymbol? used = (part as IInvocationOperation)?.TargetMethod
+            ?? (part as IMethodReferenceOperation)?.Method;
         if (used is not null && IsAsyncVoid(used) && !GetsTransaction(used) && !Variables.IsDeclaredIn(used, function))
         {
             return Dropped.At(part, $"the async void method {used.Name}", ReturnTask);
@@ -117,7 +118,8 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
 
     private static bool TakesTransaction(IMethodSymbol method) => method.Parameters.Any(one => IsTransaction(one.Type));
 
-    private static bool IsTransaction(ITypeSymbol type) => type.Name == "LoomTransaction" && NameOf(type) == Transaction;
+    private static bool IsTransaction(ITypeSymbol type) =>
+        type.Name == "LoomTransaction" && NameOf(type) == Transaction;
 
     private static bool IsAsyncVoid(IMethodSymbol method) => method is { IsAsync: true, ReturnsVoid: true };
 }

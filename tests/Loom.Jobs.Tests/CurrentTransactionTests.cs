@@ -1,3 +1,4 @@
+using Loom.Testing;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -135,6 +136,23 @@ internal sealed class CurrentTransactionTests
         }
 
         Assert.That(await store.Map<int, Sold>("sold").All().CountAsync(), Is.EqualTo(4));
+    }
+
+    [Test]
+    [Needs(Need.OwnStore)]
+    public async Task A_test_store_takes_the_queue_of_its_own_host_but_not_that_of_another_test_store()
+    {
+        await using LoomTestStore test = new();
+        await using LoomTestStore other = new();
+        JobQueue ofHost = test.StartProcess().Store.Jobs("q");
+
+        await test.Store.CommitAsync(t => t.Enqueue(ofHost, new Sold(1)));
+        await Assert.ThatAsync(
+            () => other.Store.CommitAsync(t => t.Enqueue(ofHost, new Sold(2))),
+            Throws.InvalidOperationException
+        );
+
+        Assert.That(await WaitingAsync(ofHost), Is.EqualTo(1));
     }
 
     private static Func<LoomTransaction, Task>[] CallsWith(ILoomStore store)

@@ -76,9 +76,7 @@ internal static class DiscardFixes
 
     private static IEnumerable<Fix> Await(IInvocationOperation call)
     {
-        if (
-            TaskFlow.IsWrappedByMistake(call) || call.Parent is IExpressionStatementOperation { IsImplicit: true }
-        )
+        if (TaskFlow.IsWrappedByMistake(call) || call.Parent is IExpressionStatementOperation { IsImplicit: true })
         {
             return [new Fix(AwaitTitle).Insert(call.Syntax.SpanStart, "await ")];
         }

@@ -54,9 +54,10 @@ internal static class Advice
     /// <summary>Returns whether a primary constructor runs code on its arguments, which could throw if they are null.</summary>
     private static bool MayRefuseDefaults(INamedTypeSymbol type, Initializers source)
     {
-        bool HasBody(INamedTypeSymbol owner) => owner.InstanceConstructors.Any(one =>
-            !one.Parameters.IsEmpty && source.DeclarationsOf(one).Any(code => code is ConstructorDeclarationSyntax)
-        );
+        bool HasBody(INamedTypeSymbol owner) =>
+            owner.InstanceConstructors.Any(one =>
+                !one.Parameters.IsEmpty && source.DeclarationsOf(one).Any(code => code is ConstructorDeclarationSyntax)
+            );
 
         List<ArgumentSyntax> passedToBase =
         [
@@ -83,7 +84,10 @@ internal static class Advice
         );
 
     private static IMethodSymbol ShortestOf(INamedTypeSymbol type) =>
-        type.InstanceConstructors.OrderBy(one => one.Parameters.Any(parameter => Variables.AreSame(parameter.Type, type)))
+        type
+            .InstanceConstructors.OrderBy(one =>
+                one.Parameters.Any(parameter => Variables.AreSame(parameter.Type, type))
+            )
             .ThenBy(one => one.Parameters.Length)
             .First();
 
@@ -114,7 +118,9 @@ internal static class Advice
         string text = SymbolDisplay.FormatPrimitive(constant, quoteStrings: true, useHexadecimalNumbers: false)!;
         if (type.TypeKind == TypeKind.Enum)
         {
-            ISymbol? named = type.GetMembers().OfType<IFieldSymbol>().FirstOrDefault(one => constant.Equals(one.ConstantValue));
+            ISymbol? named = type.GetMembers()
+                .OfType<IFieldSymbol>()
+                .FirstOrDefault(one => constant.Equals(one.ConstantValue));
             return named is null ? $"({NameOf(type)})({text})" : $"{NameOf(type)}.{named.Name}";
         }
 
@@ -129,8 +135,10 @@ internal static class Advice
             SpecialType.System_Single => text + "f",
             SpecialType.System_Double => text + "d",
             SpecialType.System_Decimal => text + "m",
-            SpecialType.System_Byte or SpecialType.System_SByte or SpecialType.System_Int16 or SpecialType.System_UInt16 =>
-                $"({NameOf(type)}){text}",
+            SpecialType.System_Byte
+            or SpecialType.System_SByte
+            or SpecialType.System_Int16
+            or SpecialType.System_UInt16 => $"({NameOf(type)}){text}",
             _ => text,
         };
     }

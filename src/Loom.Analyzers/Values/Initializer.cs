@@ -94,9 +94,12 @@ internal sealed class Initializer(ISymbol member, IOperation code)
             IArrayCreationOperation array => array.DimensionSizes.All(one => one.ConstantValue.Value is 0),
             IObjectCreationOperation creation => creation.Arguments.IsEmpty
                 && creation.Initializer?.Initializers.IsEmpty != false,
-            IInvocationOperation { Arguments.IsEmpty: true, TargetMethod: var method } => method.Name is "Empty" or "Create"
+            IInvocationOperation { Arguments.IsEmpty: true, TargetMethod: var method } => method.Name
+                is "Empty"
+                    or "Create"
                 && IsOfDotNet(method.ContainingType),
-            IMemberReferenceOperation { Member: var shared } => shared.Name == "Empty" && IsOfDotNet(shared.ContainingType),
+            IMemberReferenceOperation { Member: var shared } => shared.Name == "Empty"
+                && IsOfDotNet(shared.ContainingType),
             _ => false,
         };
 

@@ -14,7 +14,10 @@ internal sealed class Initializers(Compilation compilation, CancellationToken to
     public IEnumerable<Initializer> Of(INamedTypeSymbol type) =>
         from owner in type.Hierarchy()
         from member in owner.OriginalDefinition.GetMembers()
-        where member is { IsStatic: false, IsImplicitlyDeclared: false } and (IFieldSymbol or IPropertySymbol or IEventSymbol)
+        where
+            member
+                is { IsStatic: false, IsImplicitlyDeclared: false }
+                    and (IFieldSymbol or IPropertySymbol or IEventSymbol)
         from declaration in DeclarationsOf(member).Where(one => one is not ParameterSyntax)
         from clause in declaration.ChildNodes().OfType<EqualsValueClauseSyntax>()
         let initializer = ModelOf(clause).GetOperation(clause, token) as ISymbolInitializerOperation

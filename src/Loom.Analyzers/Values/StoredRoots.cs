@@ -63,7 +63,9 @@ internal static class StoredRoots
     /// <summary>Returns the payloads of a class that handles jobs.</summary>
     public static IEnumerable<ITypeSymbol> OfHandler(INamedTypeSymbol type) =>
         type
-            .Interfaces.Where(one => one.Name is "IJobHandler" or "IWorkflow" && one.ContainingAssembly?.Name == "Loom.Jobs")
+            .Interfaces.Where(one =>
+                one.Name is "IJobHandler" or "IWorkflow" && one.ContainingAssembly?.Name == "Loom.Jobs"
+            )
             .SelectMany(one => one.TypeArguments);
 
     private static IEnumerable<ITypeSymbol> OfCall(IInvocationOperation call)
@@ -92,7 +94,8 @@ internal static class StoredRoots
             {
                 // A generic class of the application may choose the serializer by itself.
                 ITypeSymbol value = type.TypeArguments[1];
-                bool mayBePacked = !Variables.AreSame(type, created) && value.HasAttribute("MessagePackObjectAttribute");
+                bool mayBePacked =
+                    !Variables.AreSame(type, created) && value.HasAttribute("MessagePackObjectAttribute");
                 return UsesDefaultJson(arguments) && !mayBePacked ? [value] : [];
             }
         }

@@ -56,7 +56,8 @@ internal static class StoredTypes
             || type.ContainingNamespace?.ToString() == "System.Threading"
             || NameOf(type) == "System.Lazy"
             || (type.SpecialType == SpecialType.System_Object && !isShown);
-        bool isIgnored = IsMarkedIgnored(member) || (faces.Exists(IsMarkedIgnored) && !member.HasAttribute("JsonIncludeAttribute"));
+        bool isIgnored =
+            IsMarkedIgnored(member) || (faces.Exists(IsMarkedIgnored) && !member.HasAttribute("JsonIncludeAttribute"));
         return !isNoData && !isIgnored;
     }
 
@@ -135,7 +136,10 @@ internal static class StoredTypes
     {
         if (IsCollection(type))
         {
-            return type.AllInterfaces.Append(type).Where(one => one.Name == "IEnumerable").SelectMany(one => one.TypeArguments);
+            return type
+                .AllInterfaces.Append(type)
+                .Where(one => one.Name == "IEnumerable")
+                .SelectMany(one => one.TypeArguments);
         }
 
         if (IsInSource(type) && !type.IsTupleType)
@@ -149,7 +153,8 @@ internal static class StoredTypes
 
     /// <summary>Returns false for a type such as <c>Id&lt;Order&gt;</c>, whose argument is only a label.</summary>
     private static bool HoldsArguments(INamedTypeSymbol type) =>
-        type.OriginalDefinition.GetMembers()
+        type
+            .OriginalDefinition.GetMembers()
             .OfType<IPropertySymbol>()
             .Any(one => one.Type is ITypeParameterSymbol || IsCollection(one.Type));
 

@@ -34,9 +34,7 @@ internal sealed class CommitContractTests : ContractFixture
         LoomMap<int, int> ofOther = Suite.OpenNeighbour().Map<int, int>(map.Name);
 
         Revision[] revisions = await Task.WhenAll(
-            Enumerable
-                .Range(1, 60)
-                .Select(id => CountAsync(id % 2 == 0 ? map : ofOther, id))
+            Enumerable.Range(1, 60).Select(id => CountAsync(id % 2 == 0 ? map : ofOther, id))
         );
 
         IReadOnlyList<LoomRecord<int, int>> stored = (await map.InRange(1, 61).ToPageAsync(100)).Items;

@@ -92,6 +92,7 @@ internal sealed class CommitFunctionTests
         {
             await store.CommitAsync(async t =>
             {
+                HashSet<string> put = [];
                 for (int step = 0; step < 10; step++)
                 {
                     (string from, string end) = ($"{random.Next(9)}", $"{random.Next(10)}");
@@ -102,8 +103,11 @@ internal sealed class CommitFunctionTests
                     ];
                     switch (random.Next(10))
                     {
-                        case < 4:
+                        case < 4 when put.Add(from):
                             t.Put(from, B(model[from] = $"{round}.{step}"));
+                            break;
+                        case < 4:
+                            model[from] = (await t.UpdateAsync<string>(from, _ => $"{round}.{step}"))!;
                             break;
                         case 4:
                             t.Delete(from);

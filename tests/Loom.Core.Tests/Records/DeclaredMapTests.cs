@@ -25,7 +25,9 @@ internal sealed class DeclaredMapTests
         );
 
         await using Application next = await StartAsync(test.StartProcess(), Both);
-        long counted = await next.Users.Store.CommitAsync(async t => await t.Query(next.Users.ByAge.EqualTo(1)).CountAsync());
+        long counted = await next.Users.Store.CommitAsync(async t =>
+            await t.Query(next.Users.ByAge.EqualTo(1)).CountAsync()
+        );
         Assert.That(counted, Is.EqualTo(600), "the first query waits for the build");
         for (int key = 0; key < 20; key++)
         {

@@ -30,7 +30,7 @@ internal sealed class PatternSampleTests
         await using SuiteStore test = new();
         await using WorkflowHost host = await StartAsync<Shipper>(test, new World());
         ILoomStore store = test.Store;
-        JobQueue jobs = host.Jobs;
+        JobQueue jobs = store.Jobs(host.Jobs.Name);
         await jobs.EnqueueAsync(new Shipment(), new JobOptions { Id = "o" });
 
         Assert.That(await UpdateAsync("o"), Is.True);

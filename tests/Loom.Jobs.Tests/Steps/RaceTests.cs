@@ -53,7 +53,7 @@ public sealed class RaceTests
         {
             Task SendAsync(CancellationToken _)
             {
-                job.CommitWithStep(t => t.Signal(queue.Jobs, job.Id, new Approval("ann")));
+                job.CommitWithStep(t => t.Signal(t.Reads.Store.Jobs("q"), job.Id, new Approval("ann")));
                 return Task.CompletedTask;
             }
 

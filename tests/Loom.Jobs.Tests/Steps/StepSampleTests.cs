@@ -18,7 +18,7 @@ internal sealed class StepSampleTests
         ILoomStore store = test.Store;
         Cloud cloud = new();
         using IHost host = await StartAsync(test, cloud);
-        JobQueue jobs = host.Services.GetRequiredService<JobQueue>();
+        JobQueue jobs = store.Jobs(host.Services.GetRequiredService<JobQueue>().Name);
 
         // sample: kills
         test.KillsWorkerAfterEachStep = true;

@@ -64,12 +64,16 @@ internal sealed class DroppedTaskTests
     }
 
     [TestCase("""class A { void Pay(LoomTransaction t) => Bank.DebitAsync(t, "ann"); }""")]
-    [TestCase("""class A { async void Pay(LoomTransaction t) => await Bank.DebitAsync(t, "ann"); void B(LoomTransaction t) => Pay(t); }""")]
+    [TestCase(
+        """class A { async void Pay(LoomTransaction t) => await Bank.DebitAsync(t, "ann"); void B(LoomTransaction t) => Pay(t); }"""
+    )]
     [TestCase("""class A(LoomTransaction t) { void Pay() => Bank.DebitAsync(t, "ann"); }""")]
     [TestCase("""class A { Task Pay(JobContext job) => job.CompleteAsync(t => { Bank.DebitAsync(t, "ann"); }); }""")]
     [TestCase("""class A { Task Pay(ILoomStore store) => store.CommitAsync(async t => Bank.DebitAsync(t, "ann")); }""")]
     [TestCase("""class A { Action<LoomTransaction> pay = async t => await Bank.DebitAsync(t, "ann"); }""")]
-    [TestCase("""class A { void Pay(LoomTransaction t) { Inner(t); void Inner(LoomTransaction u) => Bank.DebitAsync(u, "ann"); } }""")]
+    [TestCase(
+        """class A { void Pay(LoomTransaction t) { Inner(t); void Inner(LoomTransaction u) => Bank.DebitAsync(u, "ann"); } }"""
+    )]
     public async Task Each_function_that_gets_a_transaction_is_checked_once(string type) =>
         Assert.That(await new Source("", Bank + type).ErrorsAsync(), Has.Length.EqualTo(1));
 

@@ -37,7 +37,10 @@ internal sealed class InitializerTests
     [TestCase("List<int>", "[1]", "private Item() : this(default(string)!) { }")]
     [TestCase("List<int>?", "[]", "private Item() : this(default(string)!) { }")]
     public async Task After_the_advice_an_old_record_has_the_default(string type, string value, string line) =>
-        await CheckAdviceAsync($"record Item(string Name) {{ /*Item*/ /*X*/ public {type} X {{ get; init; }} = {value}; }}", line);
+        await CheckAdviceAsync(
+            $"record Item(string Name) {{ /*Item*/ /*X*/ public {type} X {{ get; init; }} = {value}; }}",
+            line
+        );
 
     [TestCase(
         "class Item { /*Item*/ public Item(string name) => Name = name.Trim(); public string Name { get; } public int[] X { get; } = [1]; }",
@@ -71,7 +74,8 @@ internal sealed class InitializerTests
         "class Item(string name) { /*Item*/ readonly Lock gate = new(); public string Name { get; } = name; public bool X => gate is not null; }",
         "private Item() : this(default(string)!) { }"
     )]
-    public async Task The_advice_fits_each_form_of_class(string types, string lines) => await CheckAdviceAsync(types, lines);
+    public async Task The_advice_fits_each_form_of_class(string types, string lines) =>
+        await CheckAdviceAsync(types, lines);
 
     [TestCase("HashSet<string> tags = new(StringComparer.OrdinalIgnoreCase);")]
     [TestCase("Lazy<int> cache = new(() => 1);")]
@@ -126,16 +130,25 @@ internal sealed class InitializerTests
     [TestCase("""new LoomMap<int, Part>(store, "m");""", "")]
     [TestCase("""LoomMap<int, Part> map = new(store, "m", LoomSerializer.Json<Part>());""", "")]
     [TestCase("", """class Parts(ILoomStore store) : LoomMap<int, Part>(store, "m");""")]
-    [TestCase("", """class ById<T>(ILoomStore store) : LoomMap<int, T>(store, "m"); class Parts : ById<Part> { Parts(ILoomStore store) : base(store) { } }""")]
+    [TestCase(
+        "",
+        """class ById<T>(ILoomStore store) : LoomMap<int, T>(store, "m"); class Parts : ById<Part> { Parts(ILoomStore store) : base(store) { } }"""
+    )]
     [TestCase("""await store.PutAsync("k", new Part("a")); await store.GetAsync<Part>("k");""", "")]
     [TestCase("""await store.CommitAsync(t => t.Put("k", new[] { new Part("a") }));""", "")]
     [TestCase("""await store.Jobs("q").EnqueueAsync(new Part("a"));""", "")]
-    [TestCase("", "abstract class Handler : IJobHandler<Part> { public abstract Task RunAsync(Part part, JobContext job, CancellationToken ct); }")]
+    [TestCase(
+        "",
+        "abstract class Handler : IJobHandler<Part> { public abstract Task RunAsync(Part part, JobContext job, CancellationToken ct); }"
+    )]
     [TestCase(UsesMap, "record Item(Dictionary<int, IEnumerable<Part>> Parts, Item? Next);")]
     [TestCase(UsesMap, "class Item(Part part) { public string Name => part.Name; }")]
     [TestCase(UsesMap, "record Box<T>(T Value, Box<List<T>>? More); record Item(Box<Part> Box);")]
     [TestCase(UsesMap, "class Parts : List<Part>; record Item(Parts Parts);")]
-    [TestCase(UsesMap, """[JsonDerivedType(typeof(Kit), "kit")] interface Item; record Kit((int, Part)? Main) : Item;""")]
+    [TestCase(
+        UsesMap,
+        """[JsonDerivedType(typeof(Kit), "kit")] interface Item; record Kit((int, Part)? Main) : Item;"""
+    )]
     public async Task Each_way_to_store_a_class_finds_its_initializer(string body, string types)
     {
         Diagnostic[] errors = await new Source(body, Unseen + types).ErrorsAsync();
@@ -146,8 +159,14 @@ internal sealed class InitializerTests
 
     [TestCase("""await store.CommitAsync(t => new Part("a"));""", "")]
     [TestCase("""new LoomMap<int, Part>(store, "m", LoomSerializer.MessagePack<Part>());""", "")]
-    [TestCase("", """class Parts(ILoomStore store, ILoomSerializer<Part> own) : LoomMap<int, Part>(store, "m", own);""")]
-    [TestCase(UsesMap, "record Item([property: JsonIgnore] Part Part, Func<Part> Make, Id<Part> Id); record Id<T>(int Value);")]
+    [TestCase(
+        "",
+        """class Parts(ILoomStore store, ILoomSerializer<Part> own) : LoomMap<int, Part>(store, "m", own);"""
+    )]
+    [TestCase(
+        UsesMap,
+        "record Item([property: JsonIgnore] Part Part, Func<Part> Make, Id<Part> Id); record Id<T>(int Value);"
+    )]
     [TestCase(UsesMap, "record Item([property: JsonConverter(typeof(object))] Part Part);")]
     [TestCase(UsesMap, "class Item { public int Count { get; set; } = 3; }")]
     public async Task A_class_that_Loom_does_not_read_without_a_constructor_is_no_error(string body, string types) =>

@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Core.Records;
 using Loom.Core.Transactions;
 
@@ -132,7 +133,7 @@ public sealed partial class LoomTransaction
     internal void RequireStore(ILoomStore store, string what, string name)
     {
         Reads.ThrowIfEnded();
-        if (!Reads.IsOn(store))
+        if (!Reads.IsOn(store) && !SharesReplica(store))
         {
             throw Reads.Refuse(TransactionErrors.OfOtherStore(what, name));
         }
@@ -180,6 +181,13 @@ public sealed partial class LoomTransaction
             return Leases.Add(map, timeToLive);
         }
     }
+
+    /// <summary>
+    /// Returns whether another store is a second process on the same replica. A test store and its hosts are such, so a
+    /// test can pass a host's queue to a transaction of the test store.
+    /// </summary>
+    private bool SharesReplica(ILoomStore other) =>
+        other.History == Reads.Store.History && other.History != StoreHistory.Endless;
 
     private static LeaseId? Named(LeaseId lease) => lease == LeaseId.None ? null : lease;
 

@@ -57,7 +57,9 @@ internal sealed class Source(string body, string types = "")
             .GetAllDiagnosticsAsync();
 
         // AD0001 reports an exception of an analyzer.
-        ILookup<bool, Diagnostic> byIsOurs = all.Where(one => one.Severity == DiagnosticSeverity.Error || one.Id == "AD0001")
+        ILookup<bool, Diagnostic> byIsOurs = all.Where(one =>
+                one.Severity == DiagnosticSeverity.Error || one.Id == "AD0001"
+            )
             .ToLookup(one => one.Id.StartsWith("LOOM", StringComparison.Ordinal));
         Assert.That(byIsOurs[false], Is.Empty, types);
         return [.. byIsOurs[true].OrderBy(one => one.Location.SourceSpan.Start)];
