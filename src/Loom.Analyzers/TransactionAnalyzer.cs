@@ -16,12 +16,12 @@ namespace Loom.Analyzers;
 public sealed class TransactionAnalyzer : DiagnosticAnalyzer
 {
     private const string Transaction = "Loom.LoomTransaction";
-    private const string ReturnTask = "Make it return Task, and await it.";
+    private const string ReturnTask = "Make it return Task, and await it";
 
     private static readonly DiagnosticDescriptor Dropped = new(
         "LOOMTXN001",
         "A transaction does not await a task",
-        "Nothing awaits {0}, so the transaction could commit without its writes. {1}",
+        "Nothing awaits {0}, so the transaction could commit without its writes. {1}.",
         "Reliability",
         DiagnosticSeverity.Error,
         isEnabledByDefault: true
@@ -73,7 +73,7 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
                 ? Dropped.At(
                     part,
                     "this async lambda, which returns void",
-                    "In place of ForEach, use foreach and await each call. Otherwise give the lambda a type that returns Task, and await it."
+                    "In place of ForEach, use foreach and await each call. Otherwise give the lambda a type that returns Task, and await it"
                 )
                 : Dropped.At(part, $"the async void method {own.Name}", ReturnTask);
         }
@@ -87,7 +87,7 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
         }
 
         return part is IInvocationOperation call && StartsWork(call) && !flow.IsAwaited(call)
-            ? Dropped.At(call, $"the task of {call.TargetMethod.Name}", "Await it before the function returns.")
+            ? Dropped.At(call, $"the task of {call.TargetMethod.Name}", "Await it before the function returns")
             : null;
     }
 

@@ -142,13 +142,13 @@ internal sealed partial class TransactionReads
     {
         if (!at.Planned.IsCompleted)
         {
-            ValueTask<bool> waiting = WhenEndedAsync(at.Planned);
-            await (at.IsForWrite ? waiting : WatchAsync(waiting)).ConfigureAwait(false);
+            Task<bool> waiting = WhenEndedAsync(at.Planned);
+            await (at.IsForWrite ? new(waiting) : FollowAsync(waiting, isRead: true)).ConfigureAwait(false);
         }
 
         failedWrite?.Throw();
 
-        static async ValueTask<bool> WhenEndedAsync(Task writes)
+        static async Task<bool> WhenEndedAsync(Task writes)
         {
             await writes.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return true;

@@ -120,10 +120,11 @@ internal sealed class CurrentTransactionTests
         {
             await Assert.ThatAsync(
                 () =>
-                    store.CommitAsync(t =>
+                    store.CommitAsync(async t =>
                     {
+                        // The commit must fail although the function goes on after the error.
                         t.Put("half", 1);
-                        Assert.CatchAsync(() => call(t));
+                        await Assert.ThatAsync(() => call(t), Throws.InvalidOperationException);
                     }),
                 Throws.InvalidOperationException.With.Message.Contains("another store")
             );

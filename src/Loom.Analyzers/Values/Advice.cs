@@ -16,10 +16,10 @@ internal static class Advice
             // For a member of the type object, the constant's own type counts.
             ITypeSymbol held = StoredTypes.Underlying(unseen.Type);
             string value = ArgumentsOf(constant, held.IsValueType ? held : unseen.TypeOfValue!);
-            return $"Add `[DefaultValue({value})]` to {unseen.Member.Name}. The attribute is in System.ComponentModel.";
+            return $"Add `[DefaultValue({value})]` to {unseen.Member.Name}. The attribute is in System.ComponentModel";
         }
 
-        return string.Join(" ", Constructors(type, source));
+        return string.Join(". ", Constructors(type, source));
     }
 
     /// <summary>Returns a sentence for each constructor that is missing: that of the type, and those that it must call.</summary>
@@ -27,7 +27,7 @@ internal static class Advice
     {
         if (PrimaryOf(type, source) is not null && MayRefuseDefaults(type, source))
         {
-            yield return $"Add `[method: JsonConstructor]` to {type.Name}. Each parameter needs a property with its name.";
+            yield return $"Add `[method: JsonConstructor]` to {type.Name}. Each parameter needs a property with its name";
             yield break;
         }
 
@@ -41,7 +41,7 @@ internal static class Advice
                 primary is not null ? $" : this({DefaultsFor(primary)})"
                 : needsBase && !canChangeBase ? $" : base({DefaultsFor(ShortestOf(owner.BaseType!))})"
                 : "";
-            yield return $"Add `{access} {owner.Name}(){call} {{ }}` to {owner.Name}.";
+            yield return $"Add `{access} {owner.Name}(){call} {{ }}` to {owner.Name}";
             if (!canChangeBase)
             {
                 yield break;

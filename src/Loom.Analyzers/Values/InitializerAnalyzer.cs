@@ -18,7 +18,7 @@ public sealed class InitializerAnalyzer : DiagnosticAnalyzer
     private static readonly DiagnosticDescriptor Unseen = new(
         "LOOMMAP001",
         "A stored class has an initializer that Loom cannot see",
-        "Loom reads {0} without running a constructor, so the initializer of {1} has no effect on {2}. {3}",
+        "Loom reads {0} without running a constructor, so the initializer of {1} has no effect on {2}. {3}.",
         "Reliability",
         DiagnosticSeverity.Error,
         isEnabledByDefault: true,
