@@ -112,7 +112,7 @@ internal sealed class CurrentTransactionTests
     public async Task What_belongs_to_another_store_is_refused_and_the_advice_works()
     {
         ILoomStore store = SuiteStore.Open();
-        await using LoomStore other = ImmediateNode.OpenStore(out _);
+        ILoomStore other = SuiteStore.Open();
         await using LockHandle hold = await store.LockAsync("lock");
         await store.Jobs("q").EnqueueAsync(new Sold(0), new JobOptions { Id = "id" });
 
