@@ -143,7 +143,7 @@ internal sealed partial class TransactionReads
         if (!at.Planned.IsCompleted)
         {
             Task<bool> waiting = WhenEndedAsync(at.Planned);
-            await (at.IsForWrite ? new(waiting) : FollowAsync(waiting, isRead: true)).ConfigureAwait(false);
+            await (at.IsForWrite ? waiting : FollowAsync(waiting, isRead: true).AsTask()).ConfigureAwait(false);
         }
 
         failedWrite?.Throw();

@@ -68,6 +68,7 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     /// <summary>Returns whether a key has the form of the state of an update with a name.</summary>
     public static bool IsUpdate(ReadOnlySpan<byte> key) =>
         key[..(key.LastIndexOf((byte)'/') + 1)].EndsWith(UpdatesMark) && PartOf(key, out _) == MapPart.None;
+
     /// <summary>Returns the key which shows that the map once had an index, so that a rollback may bring that back.</summary>
     public byte[] Dropped(string index) => Join(Bytes.Strict.GetBytes($"/.{index}/.dropped"));
 

@@ -13,14 +13,14 @@ namespace Loom.Core.Shapes;
 /// parameterless constructor would then silently be false in each older record. So Loom makes two objects with different sample
 /// arguments, once for each new property. It only refuses with what it finds, and never takes that as the default.
 /// </remarks>
+[UnconditionalSuppressMessage(
+    "Trimming",
+    "IL2026",
+    Justification = "Only the resolver that uses reflection skips constructors."
+)]
 internal static class UnseenInitializers
 {
     /// <summary>Returns the constant that a constructor gives a member in place of its default, or null if there is none.</summary>
-    [UnconditionalSuppressMessage(
-        "Trimming",
-        "IL2026",
-        Justification = "Only the resolver that uses reflection skips constructors."
-    )]
     public static JsonElement? Find(Type owner, MemberShape member)
     {
         if (
