@@ -33,6 +33,8 @@ catch (LoomException refusal)
     Console.WriteLine(refusal.Message);
 }
 
+await new NativeChanges(client).RunAsync();
+
 int unexpected = 0;
 foreach (CommonTypes.Case common in CommonTypes.All)
 {

@@ -180,6 +180,7 @@ class Packages(Case):
         project.mkdir()
         shutil.copy(REPOSITORY / "tests/Loom.Core.Tests/Values/CommonTypes.cs", project)
         shutil.copy(PACKAGING / "tests/NativeValues.cs", project)
+        shutil.copy(PACKAGING / "tests/NativeChanges.cs", project)
         self.write_project(project, "Microsoft.NET.Sdk", "Exe", ["Loom.Client"])
         noda = re.search(r'"NodaTime" Version="(.*?)"', (REPOSITORY / "Directory.Packages.props").read_text())[1]
         (project / "Directory.Build.props").write_text(
@@ -195,6 +196,7 @@ class Packages(Case):
         self.wait_for(self.start(node(), "serve", *urls, cwd=project / "out"), "loom: ready")
         said = run(project / "out/native", client)
         self.assertIn("0 unexpected", said)
+        self.assertIn("changes of a class: 0 wrong", said)
         self.assertIn('{"Name":"mate","Price":2,"Tags":["hot"],"Day":1,"Stock":3}', said)
         self.assertIn('Renamed.Title, put [property: JsonPropertyName("Name")]', said)
         run(*publish, "-p:IlcTrimMetadata=true", env=QUICK)

@@ -14,6 +14,13 @@ internal static class FormerTypes
     public static Type? Of(JsonPropertyInfo member) =>
         (member.AttributeProvider as MemberInfo)?.GetCustomAttribute<LoomFormerTypeAttribute>()?.Type;
 
+    /// <summary>Returns whether an integer has become an enum. It is then still stored as a number, which old servers can read.</summary>
+    public static bool KeepsNumber(Type? former, Type present) =>
+        present.IsEnum
+        && former is not null
+        && (Nullable.GetUnderlyingType(former) ?? former) is { IsEnum: false } number
+        && ShapeForms.IsInteger(number.Name);
+
     /// <summary>Returns the type of a collection's elements or a dictionary's values, or null for any other type.</summary>
     public static Type? ElementOf(Type type) =>
         type != typeof(string) && type != typeof(byte[]) && type.IsAssignableTo(typeof(IEnumerable))

@@ -95,7 +95,9 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
         Type type = place.Contract.Type;
         if (type.IsEnum)
         {
-            return EnumShapes.Of(declared, value => Store(value, place));
+            return FormerTypes.KeepsNumber(place.Former, type)
+                ? EnumShapes.ByNumber(declared)
+                : EnumShapes.Of(declared, value => Store(value, place));
         }
 
         if (HasOwnConverter(place.Contract))

@@ -22,6 +22,9 @@ internal sealed record PropertyDefault(JsonElement? Json, bool IsRequired)
     /// <summary>The result for a class that refuses each sample, so that nothing is known.</summary>
     private static readonly PropertyDefault NotKnown = new(null, IsRequired: false);
 
+    /// <summary>A value that each sample has, but that is no default until it is declared, because it may come from the clock.</summary>
+    public JsonElement? Undeclared { get; private init; }
+
     public static PropertyDefault Of(JsonPropertyInfo member, JsonTypeInfo owner) =>
         Known.GetValue(member, _ => Measure(member, owner));
 
@@ -44,12 +47,19 @@ internal sealed record PropertyDefault(JsonElement? Json, bool IsRequired)
             JsonElement[] values = Array.ConvertAll(objects, one =>
                 JsonSerializer.SerializeToElement(member.Get!(one), held)
             );
+            if (!Array.TrueForAll(values, value => JsonElement.DeepEquals(value, values[0])))
+            {
+                return None;
+            }
+
             bool isDeclared = StateMembers.HasDeclaredDefault(member);
-            bool isConstant =
-                Array.TrueForAll(values, value => JsonElement.DeepEquals(value, values[0]))
-                && (isDeclared || !MayComeFromClock(values[0]));
             bool isForbiddenNull = member.Get!(first) is null && !member.IsGetNullable && !isDeclared;
-            return isConstant ? new(values[0], isForbiddenNull) : None;
+            return isDeclared || !MayComeFromClock(values[0])
+                ? new(values[0], isForbiddenNull)
+                : None with
+                {
+                    Undeclared = values[0],
+                };
         }
         catch (Exception refusal) when (refusal is not OutOfMemoryException)
         {

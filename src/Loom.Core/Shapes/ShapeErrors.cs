@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Loom.Core.Values;
 
 namespace Loom.Core.Shapes;
@@ -13,6 +14,9 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
 {
     /// <summary>The max number of refusals in one message.</summary>
     private const int MaxListed = 20;
+
+    /// <summary>Stands for a former enum or a type with a converter, because a shape has no names of types.</summary>
+    private const string UnknownType = "TheOldType";
 
     private string Convert =>
         format == ValueShape.KeyText ? "give the map another name, and copy the records into it"
@@ -86,9 +90,12 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
         }
 
         string name = $"{TypeFacts.NameOf(property.DeclaringType)}.{JsonFaults.NameOf(property)}";
+        string hint = former.Contains(UnknownType, StringComparison.Ordinal)
+            ? $" Replace {UnknownType} with the former type, which must stay in your code, and in your JsonSerializerContext if you have one."
+            : "";
         return Refuse(
             $"stores {place.Path} as {stored}, and this process would use {form}",
-            $"If the new type reads each stored value and means the same by it, put {SourceLines.Attribute(member, $"LoomFormerType(typeof({former}))")} on {name}. Otherwise {Convert}"
+            $"If the new type reads each stored value and means the same by it, put {SourceLines.Attribute(member, $"LoomFormerType(typeof({former}))")} on {name}.{hint} Otherwise {Convert}"
         );
     }
 
@@ -177,19 +184,17 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     public LoomException NoDefault(SharedPlace place, MemberShape member, string? stored)
     {
         bool isExplicit = member.Source?.IsDefined(typeof(JsonRequiredAttribute)) == true;
-        string fix = isExplicit
-            ? "Remove its [JsonRequired]"
-            : SourceLines.GiveDefault(member, NameOf(place, member), DefaultValues.Parse(stored));
+        string fix = isExplicit ? "Remove its [JsonRequired]" : GiveDefault(place, member, DefaultValues.Parse(stored));
         return Refuse(
             $"may have records without {NameOf(place, member)}, and that member has no constant default. They would fail, or get another value at each read",
-            $"{fix}. {FillOlderRecords(place, member)}"
+            $"{(stored is null ? UnlessRenamed(place) : "")}{fix}. {FillOlderRecords(place, member)}"
         );
     }
 
     public LoomException UnseenInitializer(SharedPlace place, MemberShape member, JsonElement value) =>
         Refuse(
             $"may have records without {NameOf(place, member)}. They would be read as {member.Default}, and not as {value.GetRawText()}, because a read runs no constructor that has parameters",
-            $"Say which value they have. For {value.GetRawText()}: {SourceLines.GiveDefault(member, NameOf(place, member), value)}"
+            $"{UnlessRenamed(place)}Say which value they have. For {value.GetRawText()}: {SourceLines.GiveDefault(member, NameOf(place, member), value)}"
         );
 
     public LoomException OtherDefault(SharedPlace place, MemberShape member, string stored) =>
@@ -222,7 +227,10 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
         {
             ShapeForms.List => $"List<{SourceLines.TypeOf(FormerTypes.ElementOf(type)!)}>",
             ShapeForms.Set => $"HashSet<{SourceLines.TypeOf(FormerTypes.ElementOf(type)!)}>",
-            ShapeForms.Converted or ShapeForms.EnumByName or ShapeForms.EnumByNumber => "TheOldType",
+            ShapeForms.EnumByNumber when (Nullable.GetUnderlyingType(type) ?? type).IsEnum => stored.EndsWith('?')
+                ? "int?"
+                : "int",
+            ShapeForms.Converted or ShapeForms.EnumByName or ShapeForms.EnumByNumber => UnknownType,
             var name when name == TypeFacts.NameOf(type) => null,
             _ => SourceLines.TypeOf(stored),
         };
@@ -231,6 +239,25 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     /// <summary>The update is named after the member, because a name that was used before would do nothing.</summary>
     private static string FillOlderRecords(SharedPlace place, MemberShape member) =>
         $"To give those records real values, then call `await map.All().UpdateInStepsAsync(record => ..., name: \"fill-{NameOf(place, member)}\")`";
+
+    /// <summary>Returns the advice for a member without a default. It keeps a value that the class's own code gives that member.</summary>
+    private static string GiveDefault(SharedPlace place, MemberShape member, JsonElement? stored)
+    {
+        string name = NameOf(place, member);
+        JsonPropertyInfo property = member.Property!;
+        if (stored is not null || !TypeFacts.IsScalar(property.PropertyType) || place.Own.Source is not { } owner)
+        {
+            return SourceLines.GiveDefault(member, name, stored);
+        }
+
+        return PropertyDefault.Of(property, property.Options.GetTypeInfo(owner)).Undeclared is { } time
+            ? $"If {time.GetRawText()} is a constant: {SourceLines.GiveDefault(member, name, time)}. If it comes from the clock: {SourceLines.GiveDefault(member, name, null)}"
+            : SourceLines.GiveDefault(member, name, UnseenInitializers.Find(owner, member));
+    }
+
+    /// <summary>A renamed member looks like a new one, but each record has it, and so it needs no default.</summary>
+    private static string UnlessRenamed(SharedPlace place) =>
+        place.LostMembers.Any() ? "If it is only renamed, its [JsonPropertyName] is enough. Otherwise: " : "";
 
     private static string NameOf(SharedPlace place) =>
         place.Own.Source is { } type ? TypeFacts.NameOf(type) : "the key";

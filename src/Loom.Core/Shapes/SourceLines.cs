@@ -56,15 +56,17 @@ internal static class SourceLines
         {
             // The code of a context passes its own default for each parameter, and for each init or required property.
             string literal =
-                value is { } json ? ConstantOf(type, json)
+                value is { } json ? ConstantOf(property, json)
                 : type == typeof(string) ? "\"\""
                 : "default";
-            return property.AssociatedParameter is { IsMemberInitializer: false }
-                ? $"Write `= {literal}` behind the constructor parameter of {name}"
+            string write = $"Write `= {literal}` behind the constructor parameter of {name}";
+            return property.AssociatedParameter is { IsMemberInitializer: false } ? write
+                : property.DeclaringType.IsValueType && !property.IsRequired
+                    ? $"{write}. {ContextState.MarkConstructor(property.DeclaringType)}"
                 : $"Declare {name} with `{{ get; set; }} = {literal};` and without required";
         }
 
-        return ArgumentsOf(type, value ?? EmptyOf(type)) is { } arguments
+        return ArgumentsOf(property, type, value ?? EmptyOf(type)) is { } arguments
             ? $"Put {Attribute(member, $"DefaultValue({arguments})")} from System.ComponentModel on {name}"
             : $"Let a parameterless constructor, which may be private, give {name} that value";
     }
@@ -74,23 +76,43 @@ internal static class SourceLines
         : type.IsEnum ? JsonElement.Parse("0")
         : JsonSerializer.SerializeToElement(TypeFacts.ZeroOf(type), ScalarJson.Default.GetTypeInfo(type)!);
 
-    private static string ConstantOf(Type type, JsonElement value) =>
-        value.ValueKind switch
+    private static string ConstantOf(JsonPropertyInfo property, JsonElement value)
+    {
+        Type type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
+        return value.ValueKind switch
         {
-            JsonValueKind.String when type.IsEnum => $"{type.Name}.{value.GetString()}",
+            JsonValueKind.String when type.IsEnum => NamesOf(type, value, StateMembers.ContractOf(property)),
             JsonValueKind.Number when type.IsEnum => $"({type.Name})({value.GetRawText()})",
             JsonValueKind.Number when type == typeof(decimal) => value.GetRawText() + "m",
             JsonValueKind.Number when type == typeof(float) => value.GetRawText() + "f",
             _ => value.GetRawText(),
         };
+    }
+
+    /// <summary>Returns a stored value of an enum in C#, such as <c>Rights.Read | Rights.Write</c>. Its stored names may be others.</summary>
+    private static string NamesOf(Type type, JsonElement value, JsonTypeInfo contract)
+    {
+        string? names;
+        try
+        {
+            names = value.Deserialize(contract)?.ToString();
+        }
+        catch (JsonException)
+        {
+            // The enum has lost that value, which is a refusal of its own.
+            names = value.GetString();
+        }
+
+        return string.Join(" | ", $"{names}".Split(", ").Select(name => $"{type.Name}.{name}"));
+    }
 
     /// <summary>Returns the arguments of a <c>[DefaultValue]</c>, or null if an attribute cannot hold the value.</summary>
-    private static string? ArgumentsOf(Type type, JsonElement value) =>
+    private static string? ArgumentsOf(JsonPropertyInfo property, Type type, JsonElement value) =>
         value.ValueKind switch
         {
             JsonValueKind.Null => "null",
             _ when !TypeFacts.IsScalar(type) => null,
-            _ when type.IsEnum || type.IsPrimitive || type == typeof(string) => ConstantOf(type, value),
+            _ when type.IsEnum || type.IsPrimitive || type == typeof(string) => ConstantOf(property, value),
             _ => $"typeof({TypeOf(type)}), \"{value}\"",
         };
 }

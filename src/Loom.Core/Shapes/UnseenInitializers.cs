@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Core.Values;
@@ -12,11 +13,13 @@ namespace Loom.Core.Shapes;
 /// A project of domain classes often has no reference to Loom. A new <c>IsActive { get; set; } = true</c> in a class without a
 /// parameterless constructor would then silently be false in each older record. So Loom makes two objects with different sample
 /// arguments, once for each new property. It only refuses with what it finds, and never takes that as the default.
+/// <para>That also finds an optional parameter that no read uses, and which the analyzer does not report: one with another name
+/// than its property, or one of a struct that a context creates without its constructor.</para>
 /// </remarks>
 [UnconditionalSuppressMessage(
     "Trimming",
     "IL2026",
-    Justification = "Only the resolver that uses reflection skips constructors."
+    Justification = "A constructor that was trimmed gives no object a value."
 )]
 internal static class UnseenInitializers
 {
@@ -24,23 +27,32 @@ internal static class UnseenInitializers
     public static JsonElement? Find(Type owner, MemberShape member)
     {
         if (
-            member.Property is not { Options.TypeInfoResolver: StateResolver } property
+            member.Property is not { } property
+            || (property.Options.TypeInfoResolver is not StateResolver && !owner.IsValueType)
             || StateMembers.HasDeclaredDefault(property)
             || TypeFacts.IsOfRuntime(owner)
             || new Constructors(owner) is not { HasParameterless: false, Marked: null } constructors
-            || owner
-                .Assembly.GetReferencedAssemblies()
-                .Any(one => one.Name == typeof(ILoomStore).Assembly.GetName().Name)
         )
         {
             return null;
         }
 
         return constructors
-            .Usual.Select(constructor => ConstantOf(constructor, property))
+            .Usual.Where(constructor => !IsAnalyzed(owner) || Array.Exists(constructor.GetParameters(), HasDefault))
+            .Select(constructor => ConstantOf(constructor, property))
             .FirstOrDefault(value => value is { } constant && !DefaultValues.IsSame(member.Default, constant));
     }
 
+    /// <summary>Returns whether a class is in a project with a reference to Loom. A native program cannot tell.</summary>
+    [RequiresUnreferencedCode(StateContract.Reflects)]
+    private static bool IsAnalyzed(Type owner) =>
+        RuntimeFeature.IsDynamicCodeSupported
+        && owner.Assembly.GetReferencedAssemblies().Any(one => one.Name == typeof(ILoomStore).Assembly.GetName().Name);
+
+    private static bool HasDefault(ParameterInfo parameter) =>
+        parameter is { HasDefaultValue: true, DefaultValue: not null };
+
+    [RequiresUnreferencedCode(StateContract.Reflects)]
     private static JsonElement? ConstantOf(ConstructorInfo constructor, JsonPropertyInfo property)
     {
         try
@@ -48,7 +60,7 @@ internal static class UnseenInitializers
             JsonElement first = ValueIn(Construct(constructor, 1), property);
             JsonElement second = ValueIn(Construct(constructor, 2), property);
             bool isArgument = Array.Exists(constructor.GetParameters(), one =>
-                Constructors.Binds(one, JsonFaults.NameOf(property))
+                !HasDefault(one) && Constructors.Binds(one, JsonFaults.NameOf(property))
             );
             return !isArgument && JsonElement.DeepEquals(first, second) && first.ValueKind != JsonValueKind.Null
                 ? first
@@ -64,9 +76,16 @@ internal static class UnseenInitializers
     private static JsonElement ValueIn(object sample, JsonPropertyInfo property) =>
         JsonSerializer.SerializeToElement(property.Get!(sample), StateMembers.ContractOf(property));
 
+    [RequiresUnreferencedCode(StateContract.Reflects)]
     private static object Construct(ConstructorInfo constructor, int number) =>
         constructor.Invoke([
-            .. constructor.GetParameters().Select(parameter => SampleOf(parameter.ParameterType, number)),
+            .. constructor
+                .GetParameters()
+                .Select(parameter =>
+                    HasDefault(parameter)
+                        ? Constructors.DefaultOf(parameter)
+                        : SampleOf(parameter.ParameterType, number)
+                ),
         ]);
 
     private static object? SampleOf(Type type, int number) =>

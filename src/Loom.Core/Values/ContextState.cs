@@ -63,6 +63,10 @@ internal static class ContextState
         }
     }
 
+    /// <summary>Returns the advice, without its full stop, for a struct whose constructor a context does not call.</summary>
+    public static string MarkConstructor(Type owner) =>
+        $"Put [method: JsonConstructor] on {TypeFacts.NameOf(owner)}, or on its constructor if that is no primary one";
+
     /// <summary>Returns whether a property or its constructor parameter has a <c>[DefaultValue]</c>.</summary>
     public static bool TryFindDeclared(JsonPropertyInfo member, out object? value) =>
         DeclaredDefaults.TryFind(

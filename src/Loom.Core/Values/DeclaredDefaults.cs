@@ -7,7 +7,7 @@ namespace Loom.Core.Values;
 /// <summary>Reads the value of a <see cref="DefaultValueAttribute"/> as the type of its member.</summary>
 /// <remarks>
 /// It parses the text of <c>[DefaultValue(typeof(decimal), "2.5")]</c> by itself. The attribute would throw in a trimmed
-/// program, and would turn a UTC time into the local time of each machine.
+/// program (findings/default-value-trimmed.sh), and would turn a UTC time into the local time of each machine.
 /// </remarks>
 internal static class DeclaredDefaults
 {

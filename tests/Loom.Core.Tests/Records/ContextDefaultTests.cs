@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text.Json.Serialization;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -33,6 +34,25 @@ internal sealed partial class ContextDefaultTests
             Is.EqualTo(new Sound("a") { Zone = "b" })
         );
 
+    [Test]
+    public void A_declared_default_that_a_context_cannot_set_belongs_to_a_parameter()
+    {
+        Assert.That(
+            () => LoomSerializer.Json(DefaultsJson.Default.DeclaredParameter),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("Give its constructor parameter that default")
+        );
+        Assert.That(
+            () => LoomSerializer.Json(DefaultsJson.Default.DeclaredStruct),
+            Throws
+                .TypeOf<NotSupportedException>()
+                .With.Message.Contains("Put [method: JsonConstructor] on DeclaredStruct")
+        );
+
+        byte[] empty = [.. "{}"u8];
+        Assert.That(LoomSerializer.Json(DefaultsJson.Default.MendedParameter).Deserialize(empty).Disks, Is.EqualTo(2));
+        Assert.That(LoomSerializer.Json(DefaultsJson.Default.MendedStruct).Deserialize(empty).Disks, Is.EqualTo(2));
+    }
+
     private static void RequireRefusal(Func<object?> call, string member) =>
         Assert.That(
             call,
@@ -66,9 +86,18 @@ internal sealed partial class ContextDefaultTests
 
     internal sealed class Declared
     {
-        [System.ComponentModel.DefaultValue(2)]
+        [DefaultValue(2)]
         public int Disks { get; init; }
     }
+
+    internal sealed record DeclaredParameter([property: DefaultValue(2)] int Disks);
+
+    internal sealed record MendedParameter([property: DefaultValue(2)] int Disks = 2);
+
+    internal readonly record struct DeclaredStruct([property: DefaultValue(2)] int Disks);
+
+    [method: JsonConstructor]
+    internal readonly record struct MendedStruct([property: DefaultValue(2)] int Disks = 2);
 
     internal readonly record struct Point
     {
@@ -95,6 +124,10 @@ internal sealed partial class ContextDefaultTests
     [JsonSerializable(typeof(Holder))]
     [JsonSerializable(typeof(Titled))]
     [JsonSerializable(typeof(Declared))]
+    [JsonSerializable(typeof(DeclaredParameter))]
+    [JsonSerializable(typeof(MendedParameter))]
+    [JsonSerializable(typeof(DeclaredStruct))]
+    [JsonSerializable(typeof(MendedStruct))]
     [JsonSerializable(typeof(Sound))]
     internal sealed partial class DefaultsJson : JsonSerializerContext;
 }

@@ -244,9 +244,10 @@ internal sealed class EntityTests
             printfn "%s %b" (write ann) (read (write ann) = ann)
             printfn "older: %b" (read "{\"Name\":\"b\",\"Tags\":[],\"Scores\":{}}").Home.IsNone
             let keep = json.GetType().GetMethod "Keep"
+            let unknown = keep.GetParameters().[3].ParameterType.GetProperty("NotListed").GetValue null
             let moved = json.Serialize { ann with Home = Some { City = "Rome" } }
             let stored = ReadOnlyMemory(Text.Encoding.UTF8.GetBytes((write ann).Replace("\"Oslo\"", "\"Oslo\",\"Zip\":1")))
-            printfn "%s" (Text.Encoding.UTF8.GetString(keep.Invoke(json, [| box "k"; box stored; box moved |]) :?> byte[]))
+            printfn "%s" (Text.Encoding.UTF8.GetString(keep.Invoke(json, [| box "k"; box stored; box moved; unknown |]) :?> byte[]))
             """
         );
         try

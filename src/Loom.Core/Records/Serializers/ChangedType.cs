@@ -32,11 +32,13 @@ internal sealed class ChangedType
     /// <summary>The name of the former type in a mark (<see cref="TypeMarks"/>).</summary>
     public string FormerName { get; }
 
-    /// <summary>Whether the former type may read a new value as another one.</summary>
-    public bool ChecksWrites => wasSet || (former.Type != present.Type && !IsExact(former.Type));
+    /// <summary>Whether the former type may read a new value as another one, or needs it in another form.</summary>
+    public bool ChecksWrites => wasSet || KeepsNumber || (former.Type != present.Type && !IsExact(former.Type));
 
     /// <summary>Whether the present type may read an old value as another one.</summary>
     public bool ChecksReads => former.Type != present.Type && (IsTime(present.Type) || MayChangeOldValue);
+
+    private bool KeepsNumber => FormerTypes.KeepsNumber(former.Type, present.Type);
 
     private bool MayChangeOldValue =>
         present.Type == typeof(float)
@@ -87,6 +89,20 @@ internal sealed class ChangedType
             {
                 Replace(text, JsonNode.Parse(JsonSerializer.SerializeToUtf8Bytes(time, ScalarJson.Default.DateTime)));
             }
+        }
+    }
+
+    /// <summary>Replaces each name of an enum's value with its number, if the former type is an integer.</summary>
+    public void RestoreNumbers(JsonNode? value)
+    {
+        if (!KeepsNumber)
+        {
+            return;
+        }
+
+        foreach (JsonValue name in SingleValuesOf(value).ToArray())
+        {
+            Replace(name, JsonNode.Parse(((Enum)name.Deserialize(present)!).ToString("D")));
         }
     }
 

@@ -44,13 +44,15 @@ internal static class ContextLimits
             );
         }
 
-        if (type.Properties.FirstOrDefault(member => LosesDeclaredDefault(member, type)) is { } declared)
+        if (type.Properties.FirstOrDefault(LosesDeclaredDefault) is { } declared)
         {
             throw ValueErrors.Refuse(
                 $"A JsonSerializerContext ignores the [DefaultValue] of {type.Type.Name}.{JsonFaults.NameOf(declared)} in a record that lacks this property",
-                declared.AssociatedParameter is { IsMemberInitializer: true } && !type.Type.IsValueType
-                    ? "Replace its init with set, and do not mark it as required."
-                    : "Make it a constructor parameter with that default. In a class, it may also be a property with set that is no parameter."
+                declared.AssociatedParameter is not { IsMemberInitializer: true }
+                        ? "Give its constructor parameter that default. Or make it a property with set that is no parameter."
+                    : type.Type.IsValueType
+                        ? $"Make it a constructor parameter with that default. {ContextState.MarkConstructor(type.Type)}."
+                    : "Replace its init with set, and do not mark it as required."
             );
         }
 
@@ -80,13 +82,12 @@ internal static class ContextLimits
     }
 
     /// <summary>Returns whether a member has a <c>[DefaultValue]</c> that Loom cannot set in this context, because it has no setter to call.</summary>
-    private static bool LosesDeclaredDefault(JsonPropertyInfo member, JsonTypeInfo owner)
+    private static bool LosesDeclaredDefault(JsonPropertyInfo member)
     {
         object? zero = TypeFacts.ZeroOf(member.PropertyType);
-        return member is { IsRequired: false, Get: not null }
-            && (member.AssociatedParameter is not null || owner.Type.IsValueType)
+        return member is { IsRequired: false, Get: not null, AssociatedParameter: { } parameter }
             && ContextState.TryFindDeclared(member, out object? declared)
-            && !Equals(declared ?? zero, member.AssociatedParameter?.DefaultValue ?? zero);
+            && !Equals(declared ?? zero, parameter.DefaultValue ?? zero);
     }
 
     private static bool HasSkippedSetter(JsonPropertyInfo member, JsonTypeInfo owner) =>

@@ -41,6 +41,7 @@ internal sealed class TypeMarks(JsonMemberNames root)
             foreach ((string name, ChangedType change) in type.Changes)
             {
                 change.NormalizeTimes(value[name]);
+                change.RestoreNumbers(value[name]);
                 if (change.IsMisreadByFormer(value[name]))
                 {
                     value[name + Suffix] = change.FormerName;
