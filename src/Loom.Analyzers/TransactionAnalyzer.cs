@@ -10,7 +10,7 @@ namespace Loom.Analyzers;
 
 /// <summary>
 /// Finds the tasks that the function of a transaction starts and does not await. The commit would not wait for them, and
-/// could apply half of the writes. Of any other function, the analyzer reads only the types of the parameters.
+/// could apply half of the writes. It also finds a function that forgets its only put. Of any other function, the analyzer reads only the types of the parameters.
 /// </summary>
 [DiagnosticAnalyzer(LanguageNames.CSharp)]
 public sealed class TransactionAnalyzer : DiagnosticAnalyzer
@@ -27,7 +27,16 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
         isEnabledByDefault: true
     );
 
-    public override ImmutableArray<DiagnosticDescriptor> SupportedDiagnostics => [Dropped];
+    private static readonly DiagnosticDescriptor NotPut = new(
+        "LOOMTXN002",
+        "A transaction changes a record and writes nothing",
+        "This may change '{0}', but the function has no write, so nothing is stored. Loom does not save changes by itself. Call t.Put after the last change.",
+        "Reliability",
+        DiagnosticSeverity.Warning,
+        isEnabledByDefault: true
+    );
+
+    public override ImmutableArray<DiagnosticDescriptor> SupportedDiagnostics => [Dropped, NotPut];
 
     public override void Initialize(AnalysisContext context)
     {
@@ -50,6 +59,16 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
         if (!GetsTransaction(method) || function.Ancestors().Any(IsChecked))
         {
             return;
+        }
+
+        // A helper method may leave the put to its caller, so only the function of the commit itself is checked.
+        if (
+            function is IAnonymousFunctionOperation { Symbol.Parameters.Length: 1 } lambda
+            && IsTransaction(lambda.Symbol.Parameters[0].Type)
+            && ForgottenPuts.Find(function, lambda.Symbol.Parameters[0]) is var (change, record)
+        )
+        {
+            context.ReportDiagnostic(NotPut.At(change, record.Name));
         }
 
         TaskFlow flow = new(new ProjectSource(function.SemanticModel!, context.CancellationToken));
@@ -84,6 +103,20 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
         if (used is not null && IsAsyncVoid(used) && !GetsTransaction(used) && !Variables.IsDeclaredIn(used, function))
         {
             return Dropped.At(part, $"the async void method {used.Name}", ReturnTask);
+        }
+
+        // The task of StartNew ends when an async lambda reaches its first await.
+        if (
+            part is IAwaitOperation { Parent: IExpressionStatementOperation, Operation: IInvocationOperation outer }
+            && IsTask(part.Type)
+            && outer.TargetMethod.Name is "StartNew" or "ContinueWith"
+        )
+        {
+            return Dropped.At(
+                outer,
+                $"the inner task of {outer.TargetMethod.Name}",
+                "Call Unwrap on it, or use Task.Run"
+            );
         }
 
         return part is IInvocationOperation call && StartsWork(call) && !flow.IsAwaited(call)

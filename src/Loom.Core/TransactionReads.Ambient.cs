@@ -16,6 +16,9 @@ internal sealed partial class TransactionReads
     public static TransactionReads? Current =>
         Running.Value is TransactionReads { hasEnded: false } reads ? reads : null;
 
+    /// <summary>The same as <see cref="Current"/>, but also in a task that outlives the function.</summary>
+    public static TransactionReads? Inherited => Running.Value as TransactionReads;
+
     /// <summary>
     /// Whether the calling code comes from a run that has read a write which is not committed, and may never be. That
     /// includes a task that outlives the function.

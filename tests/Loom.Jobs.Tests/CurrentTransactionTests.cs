@@ -68,23 +68,32 @@ internal sealed class CurrentTransactionTests
     }
 
     [Test]
-    public async Task A_task_that_outlives_the_function_has_no_transaction_and_cannot_use_the_old_one()
+    public async Task A_task_that_outlives_the_function_cannot_write_unless_it_was_started_for_that()
     {
         ILoomStore store = SuiteStore.Open();
         TaskCompletionSource committed = new();
         Task<LoomTransaction?> later = null!;
+        Task<LoomTransaction?> independent = null!;
         LoomTransaction ended = null!;
 
         await store.CommitAsync(t =>
         {
             ended = t;
             later = CurrentAfterAsync(committed.Task);
+            using (ExecutionContext.SuppressFlow())
+            {
+                independent = Task.Run(() => CurrentAfterAsync(committed.Task));
+            }
         });
         committed.SetResult();
 
-        Assert.That(await later, Is.Null);
+        Assert.That(await later, Is.SameAs(ended));
+        Assert.That(await independent, Is.Null);
         Assert.That(LoomTransaction.Current, Is.Null);
-        Assert.That(() => ended.Enqueue(store.Jobs("events"), new Sold(1)), Throws.InvalidOperationException);
+        Assert.That(
+            () => ended.Enqueue(store.Jobs("events"), new Sold(1)),
+            Throws.InvalidOperationException.With.Message.Contains("SuppressFlow")
+        );
 
         static async Task<LoomTransaction?> CurrentAfterAsync(Task task)
         {

@@ -70,6 +70,9 @@ internal sealed partial class MapLayout<TKey, TValue>
 
     public int Version => format.Version;
 
+    /// <summary>Whether older processes cannot learn from the stored shape what this map's records have.</summary>
+    public bool HasUnlistedRecords => Version > 1 || !Shape.IsEnabled;
+
     public ILoomSerializer<TValue> Serializer => format.Serializer;
 
     public void SetVersion(int version)

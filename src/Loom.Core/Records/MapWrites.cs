@@ -58,15 +58,15 @@ internal static class MapWrites
     )
     {
         reader.Owner!.NoteWrite(map.Indexes);
-        Operation write = next is null
-            ? map.WriteOf(id, null, lease, old)
-            : await PutOfAsync(map, reader, id, next, lease, old).ConfigureAwait(false);
+        if (next is null)
+        {
+            return map.WriteOf(id, null, lease, old);
+        }
 
-        // The first versioned record also empties the version key. From then on, older processes must read a record
-        // before they replace it.
-        return map.Version == 1 || next is null || await HasVersionsAsync(map, reader).ConfigureAwait(false)
-            ? write
-            : new NestedOperation(new([], [VersionKey.RequireReads(map.VersionKey), write], []));
+        Operation write = await PutOfAsync(map, reader, id, next, lease, old).ConfigureAwait(false);
+        return await NewVersionKeyAsync(map, reader, isNew: old is null).ConfigureAwait(false) is { } value
+            ? new NestedOperation(new([], [new PutOperation(map.VersionKey, KeyText.Bytes(value)), write], []))
+            : write;
     }
 
     /// <summary>
@@ -91,14 +91,39 @@ internal static class MapWrites
         VersionKey.Of(await reader.GetValueAsync(map.VersionKey).ConfigureAwait(false)).RequiresRead;
 
     /// <summary>Returns whether a put need not read the old record. The transaction commits only if that is still so.</summary>
-    public static async ValueTask<bool> AllowsBlindPutAsync<TKey, TValue>(MapLayout<TKey, TValue> map, Reader reader)
+    public static async ValueTask<bool> AllowsBlindPutAsync<TKey, TValue>(MapLayout<TKey, TValue> map, Reader reader) =>
+        (await SeeAsync(map, reader).ConfigureAwait(false)).AllowsBlindPut;
+
+    /// <summary>Reads the version key in the transaction, and the shape too if that key has changed.</summary>
+    private static async ValueTask<SeenShape> SeeAsync<TKey, TValue>(MapLayout<TKey, TValue> map, Reader reader)
     {
         VersionKey key = VersionKey.Of(await reader.GetValueAsync(map.VersionKey).ConfigureAwait(false));
-        SeenShape seen =
-            map.Shape.SeenIn(reader.Store) is { } known && known.Key == key
-                ? known
-                : await map.Shape.LookAsync(reader.Store, key).ConfigureAwait(false);
-        return seen.AllowsBlindPut;
+        return map.Shape.SeenIn(reader.Store) is { } known && known.Key == key
+            ? known
+            : await map.Shape.LookAsync(reader.Store, key).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the value that the version key must get together with a put, or null if it can stay as it is.</summary>
+    private static async ValueTask<string?> NewVersionKeyAsync<TKey, TValue>(
+        MapLayout<TKey, TValue> map,
+        Reader reader,
+        bool isNew
+    )
+    {
+        // No shape lists what this record has, so from now on other processes must read a record before they replace it.
+        if (map.HasUnlistedRecords)
+        {
+            return await HasVersionsAsync(map, reader).ConfigureAwait(false) ? null : "";
+        }
+
+        if (!isNew || map.Shape.SeenIn(reader.Store)?.Stamp is null)
+        {
+            return null;
+        }
+
+        // A delete of the whole map takes the key along. An old server would then think that it is still the only class.
+        SeenShape seen = await SeeAsync(map, reader).ConfigureAwait(false);
+        return seen.Key.Text is null ? seen.Stamp : null;
     }
 
     private static async ValueTask<Operation> PutOfAsync<TKey, TValue>(

@@ -37,11 +37,11 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
             RangeResult read = store is ILoomLocalStore local
                 ? local.Range(query)
                 : await store.RangeAsync(query, ReadConsistency.Local, ct).ConfigureAwait(false);
-            return See(key, own.UnknownIn(Parse(read)), history);
+            return See(key, Parse(read), history);
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
         {
-            return See(key, UnknownMembers.NotListed, history);
+            return Remember(new(key, UnknownMembers.NotListed), history);
         }
     }
 
@@ -177,14 +177,16 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
             }
         }
 
-        See(key, own.UnknownIn(stored), history);
+        See(key, stored, history);
         last = new(ShapeUse.Write, history, Until: null);
         return true;
     }
 
-    private SeenShape See(VersionKey key, UnknownMembers unknown, StoreHistory history)
+    private SeenShape See(VersionKey key, MapShape? stored, StoreHistory history) =>
+        Remember(new(key, own.UnknownIn(stored)) { Stamp = stored?.Stamp }, history);
+
+    private SeenShape Remember(SeenShape shape, StoreHistory history)
     {
-        SeenShape shape = new(key, unknown);
         seen = new(shape, history);
         return shape;
     }

@@ -9,7 +9,7 @@ namespace Loom.Core.Records;
 /// <remarks>
 /// The key is missing while one class alone has written the map. It holds the <see cref="MapShape.Stamp"/> once the shape has changed.
 /// It is empty for good once a record may have what no shape lists, such as a version above 1. Each of these is written before the
-/// first record that needs it.
+/// first record that needs it. If the key is deleted together with all records, the next new record brings it back.
 /// </remarks>
 /// <param name="Text">The value, or null if the key is missing.</param>
 internal readonly record struct VersionKey(string? Text)
@@ -31,6 +31,9 @@ internal readonly record struct VersionKey(string? Text)
 /// <param name="Unknown">What that shape has, and the classes of the process lack.</param>
 internal sealed record SeenShape(VersionKey Key, UnknownMembers Unknown)
 {
+    /// <summary>The <see cref="MapShape.Stamp"/> of that shape, or null if it has none or could not be read.</summary>
+    public string? Stamp { get; init; }
+
     /// <summary>Whether a put loses nothing without a read of the old record, as long as the version key is unchanged.</summary>
-    public bool AllowsBlindPut => Unknown.IsEmpty && !Key.RequiresRead;
+    public bool AllowsBlindPut => Unknown.IsEmpty && Key.Text == Stamp;
 }

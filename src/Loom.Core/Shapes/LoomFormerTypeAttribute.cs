@@ -8,7 +8,7 @@ namespace Loom;
 /// <remarks>
 /// No record is rewritten, and old servers keep running. They go on reading each value that the former type holds exactly. At any
 /// other value, such as 2.5 for an <c>int</c> or a time with an offset for a <c>DateTime</c>, their read fails with
-/// <see cref="LoomErrorCode.UnreadableRecord"/>, and never returns another value. Keep the attribute while old records may exist.
+/// <see cref="LoomErrorCode.UnreadableRecord"/>, and never returns another value. Keep the attribute, because old records may stay for ever.
 /// </remarks>
 /// <param name="type">The type that the property had in the release before.</param>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Field)]

@@ -95,7 +95,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
             : "";
         return Refuse(
             $"stores {place.Path} as {stored}, and this process would use {form}",
-            $"If the new type reads each stored value and means the same by it, put {SourceLines.Attribute(member, $"LoomFormerType(typeof({former}))")} on {name}.{hint} Otherwise {Convert}"
+            $"If the new type reads each stored value and means the same by it, put {SourceLines.Attribute(member, $"LoomFormerType(typeof({former}))")} on {name}.{hint} That attribute is in the package Loom.Core. Old servers and a rollback then fail at each value that their type cannot hold. Otherwise {Convert}"
         );
     }
 
@@ -186,7 +186,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
         bool isExplicit = member.Source?.IsDefined(typeof(JsonRequiredAttribute)) == true;
         string fix = isExplicit ? "Remove its [JsonRequired]" : GiveDefault(place, member, DefaultValues.Parse(stored));
         return Refuse(
-            $"may have records without {NameOf(place, member)}, and that member has no constant default. They would fail, or get another value at each read",
+            $"may have records without {NameOf(place, member)}, and that member has no constant default. They would fail, or get a value that the class does not mean",
             $"{(stored is null ? UnlessRenamed(place) : "")}{fix}. {FillOlderRecords(place, member)}"
         );
     }
@@ -194,7 +194,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     public LoomException UnseenInitializer(SharedPlace place, MemberShape member, JsonElement value) =>
         Refuse(
             $"may have records without {NameOf(place, member)}. They would be read as {member.Default}, and not as {value.GetRawText()}, because a read runs no constructor that has parameters",
-            $"{UnlessRenamed(place)}Say which value they have. For {value.GetRawText()}: {SourceLines.GiveDefault(member, NameOf(place, member), value)}"
+            $"{UnlessRenamed(place)}Say which value they have. For {value.GetRawText()}: {SourceLines.GiveDefault(member, NameOf(place, member), value)}. {FillOlderRecords(place, member)}"
         );
 
     public LoomException OtherDefault(SharedPlace place, MemberShape member, string stored) =>
@@ -238,7 +238,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
 
     /// <summary>The update is named after the member, because a name that was used before would do nothing.</summary>
     private static string FillOlderRecords(SharedPlace place, MemberShape member) =>
-        $"To give those records real values, then call `await map.All().UpdateInStepsAsync(record => ..., name: \"fill-{NameOf(place, member)}\")`";
+        $"To give those records real values once no old server is left, call `await map.All().UpdateInStepsAsync(record => ..., name: \"fill-{NameOf(place, member)}\")`";
 
     /// <summary>Returns the advice for a member without a default. It keeps a value that the class's own code gives that member.</summary>
     private static string GiveDefault(SharedPlace place, MemberShape member, JsonElement? stored)
@@ -252,7 +252,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
 
         return PropertyDefault.Of(property, property.Options.GetTypeInfo(owner)).Undeclared is { } time
             ? $"If {time.GetRawText()} is a constant: {SourceLines.GiveDefault(member, name, time)}. If it comes from the clock: {SourceLines.GiveDefault(member, name, null)}"
-            : SourceLines.GiveDefault(member, name, UnseenInitializers.Find(owner, member));
+            : SourceLines.GiveDefault(member, name, UnseenInitializers.Find(owner, member)?.Constant);
     }
 
     /// <summary>A renamed member looks like a new one, but each record has it, and so it needs no default.</summary>
@@ -267,6 +267,11 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
 
     private static string Removal(SharedPlace place, MemberShape lost) =>
         $"put [LoomRemoved(\"{lost.Name}\")] on {NameOf(place)}"
+        + (
+            lost.Type is null || place.Stored.Members?.Contains(lost) != true
+                ? ""
+                : ", with Erase = true if each write should drop them"
+        )
         + (
             lost.IsRequired
                 ? ". Before that, deploy a release that gives the member a constant default, or old servers and a rollback cannot read new records"

@@ -128,6 +128,16 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
             return errors.OtherForm(place, Array.FindLast(forms, one => !ShapeForms.Holds(form, one))!);
         }
 
+        // Without its attribute, a class would stop marking values, and read the old ones unchecked.
+        if (
+            place is { Own.FormerForm: null, Holder.Property: not null }
+            && forms.Contains(form)
+            && forms.TakeWhile(one => one != form).LastOrDefault(one => !ShapeForms.Holds(form, one)) is { } earlier
+        )
+        {
+            return errors.OtherForm(place, earlier);
+        }
+
         if (place is { Stored.Discriminator: { } before, Own.Discriminator: { } now } && before != now)
         {
             return errors.OtherForm(place.Path, $"an object whose type is in {before}", $"one whose type is in {now}");
@@ -193,10 +203,12 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
             else if (
                 known is null
                 && place.Own.Source is { } owner
-                && UnseenInitializers.Find(owner, member) is { } value
+                && UnseenInitializers.Find(owner, member) is { } unseen
             )
             {
-                yield return errors.UnseenInitializer(place, member, value);
+                yield return unseen.Constant is { } value
+                    ? errors.UnseenInitializer(place, member, value)
+                    : errors.NoDefault(place, member, stored: null);
             }
             else if ((known?.MayBeMissing == true || member.MayBeMissing) && DefaultValues.Differ(known, member))
             {

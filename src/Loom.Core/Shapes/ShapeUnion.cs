@@ -109,7 +109,10 @@ internal sealed class ShapeUnion
         // A writer that lacks such a member gets an error for each object without it, so no record will ever lack it.
         MemberShape[] required = [.. place?.LostMembers.Where(one => one.IsRequired) ?? []];
         bool bothHaveMembers = stored?.Members is not null && own?.Members is not null;
-        return new(Unite(stored?.Forms, own?.Forms)!)
+
+        // The release with the former type may have written nothing, and must still be able to come back.
+        string[]? before = stored?.Forms ?? (own?.FormerForm is { } former ? [former] : null);
+        return new(Unite(before, own?.Forms)!)
         {
             Key = Visit(stored?.Key, own?.Key, ShapePath.Key(path), holder: null),
             Element = Visit(stored?.Element, own?.Element, ShapePath.Element(path), holder),

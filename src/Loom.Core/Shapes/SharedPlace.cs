@@ -31,6 +31,11 @@ internal sealed record SharedPlace(string Path, TypeShape Stored, TypeShape Own)
         && LackingMembers.All(one => Own.Source is { } type && LoomRemovedAttribute.ErasedBy(type).Contains(one.Name))
         && LostCases.All(one => one.Type is null);
 
+    /// <summary>Whether a class that came later has a form or a case here that this class lacks.</summary>
+    public bool HasNewerValues =>
+        LostCases.Any()
+        || Stored.Forms.SkipWhile(one => one != Own.Forms[0]).Any(later => !ShapeForms.Holds(Own.Forms[0], later));
+
     private IEnumerable<MemberShape> LackingMembers => Own.Members is null ? [] : Except(Stored.Members, Own.Members);
 
     private static IEnumerable<MemberShape> Except(MemberShape[]? these, MemberShape[]? others) =>

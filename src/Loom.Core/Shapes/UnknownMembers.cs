@@ -19,6 +19,8 @@ internal sealed class UnknownMembers
             select (Type: place.Own.Source!, Member: member)
         ).ToLookup(one => one.Type, one => one.Member);
         IsEmpty = isListed && places.All(place => place.KnowsAll);
+        HasOpenClass = places.Any(place => place.Own.IsOpen && place.LostMembers.Any());
+        HasNewerValues = places.Any(place => place.HasNewerValues);
         HasRequired = lacking.Any(type => type.Any(IsRequired));
     }
 
@@ -30,6 +32,15 @@ internal sealed class UnknownMembers
 
     /// <summary>Whether the classes lack a member without which other classes cannot read an object.</summary>
     public bool HasRequired { get; }
+
+    /// <summary>Whether a class with <c>[JsonExtensionData]</c> lacks a member, which a new object of it would not bring along.</summary>
+    public bool HasOpenClass { get; }
+
+    /// <summary>Whether another class may store values that these cannot read: of a wider type, a new derived type, or an enum.</summary>
+    public bool HasNewerValues { get; }
+
+    /// <summary>Returns whether another class has a member with this name, which this class lacks.</summary>
+    public bool Lists(Type type, string name) => lacking[type].Any(one => one.Name == name);
 
     /// <summary>Returns whether a value is the default of an unknown member, so that leaving it out changes nothing.</summary>
     public bool IsDefault(Type type, string name, JsonElement value)

@@ -1,20 +1,22 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Core.Values;
 
 namespace Loom.Core.Shapes;
 
-/// <summary>Finds an initializer that no read runs, in a class that the analyzer cannot see.</summary>
+/// <summary>The value that a constructor gives a new property, which older records would not get.</summary>
+/// <param name="Constant">That value, or null if it is computed or drawn anew for each object.</param>
+internal sealed record UnseenValue(JsonElement? Constant);
+
+/// <summary>Finds what an initializer or a constructor gives a new property, in a class whose reads run neither.</summary>
 /// <remarks>
-/// A project of domain classes often has no reference to Loom. A new <c>IsActive { get; set; } = true</c> in a class without a
-/// parameterless constructor would then silently be false in each older record. So Loom makes two objects with different sample
-/// arguments, once for each new property. It only refuses with what it finds, and never takes that as the default.
-/// <para>That also finds an optional parameter that no read uses, and which the analyzer does not report: one with another name
-/// than its property, or one of a struct that a context creates without its constructor.</para>
+/// The analyzer cannot see a project of domain classes that has no reference to Loom. Nor does it know which property is new, so
+/// it leaves <c>= Guid.NewGuid()</c> and <c>= Price * Count</c> alone. Each older record would then silently have false, an empty
+/// GUID or 0. So Loom makes two objects with different sample arguments, once for each new property. It only refuses with what it
+/// finds, and never takes that as the default.
 /// </remarks>
 [UnconditionalSuppressMessage(
     "Trimming",
@@ -23,8 +25,8 @@ namespace Loom.Core.Shapes;
 )]
 internal static class UnseenInitializers
 {
-    /// <summary>Returns the constant that a constructor gives a member in place of its default, or null if there is none.</summary>
-    public static JsonElement? Find(Type owner, MemberShape member)
+    /// <summary>Returns the value that a constructor gives a member, or null if that is its default or just an argument.</summary>
+    public static UnseenValue? Find(Type owner, MemberShape member)
     {
         if (
             member.Property is not { } property
@@ -38,33 +40,34 @@ internal static class UnseenInitializers
         }
 
         return constructors
-            .Usual.Where(constructor => !IsAnalyzed(owner) || Array.Exists(constructor.GetParameters(), HasDefault))
-            .Select(constructor => ConstantOf(constructor, property))
-            .FirstOrDefault(value => value is { } constant && !DefaultValues.IsSame(member.Default, constant));
+            .Usual.Select(constructor => TryFind(constructor, member))
+            .FirstOrDefault(value => value is not null);
     }
 
-    /// <summary>Returns whether a class is in a project with a reference to Loom. A native program cannot tell.</summary>
-    [RequiresUnreferencedCode(StateContract.Reflects)]
-    private static bool IsAnalyzed(Type owner) =>
-        RuntimeFeature.IsDynamicCodeSupported
-        && owner.Assembly.GetReferencedAssemblies().Any(one => one.Name == typeof(ILoomStore).Assembly.GetName().Name);
-
-    private static bool HasDefault(ParameterInfo parameter) =>
-        parameter is { HasDefaultValue: true, DefaultValue: not null };
-
-    [RequiresUnreferencedCode(StateContract.Reflects)]
-    private static JsonElement? ConstantOf(ConstructorInfo constructor, JsonPropertyInfo property)
+    private static UnseenValue? TryFind(ConstructorInfo constructor, MemberShape member)
     {
+        JsonPropertyInfo property = member.Property!;
+        ParameterInfo[] parameters = constructor.GetParameters();
+        if (Array.Exists(parameters, one => !HasDefault(one) && Constructors.Binds(one, JsonFaults.NameOf(property))))
+        {
+            return null;
+        }
+
         try
         {
-            JsonElement first = ValueIn(Construct(constructor, 1), property);
-            JsonElement second = ValueIn(Construct(constructor, 2), property);
-            bool isArgument = Array.Exists(constructor.GetParameters(), one =>
-                !HasDefault(one) && Constructors.Binds(one, JsonFaults.NameOf(property))
+            object?[] values = [ValueIn(constructor, property, round: 1), ValueIn(constructor, property, round: 2)];
+            JsonElement[] json = Array.ConvertAll(values, value =>
+                JsonSerializer.SerializeToElement(value, StateMembers.ContractOf(property))
             );
-            return !isArgument && JsonElement.DeepEquals(first, second) && first.ValueKind != JsonValueKind.Null
-                ? first
-                : null;
+            if (JsonElement.DeepEquals(json[0], json[1]))
+            {
+                return values[0] is null || DefaultValues.IsSame(member.Default, json[0]) ? null : new(json[0]);
+            }
+
+            bool isArgument = Array.Exists(parameters, one =>
+                AreEqual(SampleOf(one, 1), values[0]) && AreEqual(SampleOf(one, 2), values[1])
+            );
+            return isArgument || !TypeFacts.IsScalar(property.PropertyType) ? null : new(Constant: null);
         }
         catch (Exception refusal) when (refusal is not OutOfMemoryException)
         {
@@ -73,29 +76,33 @@ internal static class UnseenInitializers
         }
     }
 
-    private static JsonElement ValueIn(object sample, JsonPropertyInfo property) =>
-        JsonSerializer.SerializeToElement(property.Get!(sample), StateMembers.ContractOf(property));
+    private static bool HasDefault(ParameterInfo parameter) =>
+        parameter is { HasDefaultValue: true, DefaultValue: not null };
 
-    [RequiresUnreferencedCode(StateContract.Reflects)]
-    private static object Construct(ConstructorInfo constructor, int number) =>
-        constructor.Invoke([
-            .. constructor
-                .GetParameters()
-                .Select(parameter =>
-                    HasDefault(parameter)
-                        ? Constructors.DefaultOf(parameter)
-                        : SampleOf(parameter.ParameterType, number)
-                ),
-        ]);
+    /// <summary>Compares an argument with a value by their texts, because an <c>int</c> may have become a <c>decimal</c>.</summary>
+    private static bool AreEqual(object? argument, object? value) =>
+        Convert.ToString(argument, CultureInfo.InvariantCulture)
+        == Convert.ToString(value, CultureInfo.InvariantCulture);
 
-    private static object? SampleOf(Type type, int number) =>
-        type switch
+    private static object? ValueIn(ConstructorInfo constructor, JsonPropertyInfo property, int round) =>
+        property.Get!(
+            constructor.Invoke([.. constructor.GetParameters().Select(parameter => SampleOf(parameter, round))])
+        );
+
+    /// <summary>Returns an argument that differs from those of the other parameters and of the other round, as far as its type allows.</summary>
+    private static object? SampleOf(ParameterInfo parameter, int round)
+    {
+        Type type = parameter.ParameterType;
+        int number = (2 * (parameter.Position % 40)) + round + 1;
+        return type switch
         {
+            _ when HasDefault(parameter) => Constructors.DefaultOf(parameter),
             _ when type == typeof(string) => $"sample{number}@example.com",
-            _ when type == typeof(bool) => number == 1,
-            _ when type == typeof(Guid) => Guid.NewGuid(),
-            _ when type.IsEnum => Enum.ToObject(type, number - 1),
+            _ when type == typeof(bool) => round == 1,
+            _ when type == typeof(Guid) => new Guid(number, 0, 0, new byte[8]),
+            _ when type.IsEnum => Enum.ToObject(type, round - 1),
             _ when TypeFacts.IsNumber(type) => Convert.ChangeType(number, type, CultureInfo.InvariantCulture),
             _ => null,
         };
+    }
 }

@@ -38,14 +38,26 @@ internal sealed class MissedMembers<TKey, TValue>(MapLayout<TKey, TValue> layout
         }
 
         // A release may have added the member since the shape was read.
-        RangeResult read = await store
-            .RangeAsync(StoredShape.Query(layout.Indexes.Keys.Records), ReadConsistency.Local, ct)
-            .ConfigureAwait(false);
-        known = layout.Shape.Describe().UnknownIn(read.KeyValues is [var only] ? MapShape.Read(only.Value.Span) : null);
+        await RefreshAsync(ct).ConfigureAwait(false);
         return Find();
 
         // A change back to the default is a change too, so the record before counts as well.
         string? Find() => FirstWithValue(json, record) ?? (replaced is null ? null : FirstWithValue(json, replaced));
+    }
+
+    /// <summary>Returns whether a value that this process cannot read may be a valid one of a newer release.</summary>
+    public async ValueTask<bool> MayBeOfNewerClassAsync(CancellationToken ct)
+    {
+        await RefreshAsync(ct).ConfigureAwait(false);
+        return known.HasNewerValues;
+    }
+
+    private async ValueTask RefreshAsync(CancellationToken ct)
+    {
+        RangeResult read = await store
+            .RangeAsync(StoredShape.Query(layout.Indexes.Keys.Records), ReadConsistency.Local, ct)
+            .ConfigureAwait(false);
+        known = layout.Shape.Describe().UnknownIn(read.KeyValues is [var only] ? MapShape.Read(only.Value.Span) : null);
     }
 
     private string? FirstWithValue(JsonValues<TValue> json, KeyValue record)

@@ -81,6 +81,16 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
                     .ConfigureAwait(false);
                 changes.Add(change);
             }
+            else if (
+                !process.Options.IgnoresUnknownMembers && await missed.MayBeOfNewerClassAsync(ct).ConfigureAwait(false)
+            )
+            {
+                // The later value is then no correction, and the target must get both.
+                throw new LoomException(
+                    LoomErrorCode.OutdatedMap,
+                    $"A record has had a value that {typeof(TValue).Name} of this process cannot read, and a newer class writes the map, so the subscription waits for a process with that class. If none will come, as after a rollback, set SubscriptionOptions.IgnoresUnknownMembers, which leaves that value out. The record is {KeyText.Show(layout.RecordPrefix + layout.IdOf(one.KeyValue))}."
+                );
+            }
         }
 
         return changes;

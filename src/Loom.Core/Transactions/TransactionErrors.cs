@@ -35,7 +35,7 @@ internal static class TransactionErrors
 
     public static InvalidOperationException Ended() =>
         new(
-            "The function of this transaction has returned. This call is not part of the transaction, and was not applied. Await all work inside the function."
+            "The function of this transaction has returned. This call is not part of the transaction, and was not applied. Await all work inside the function. Start a task that should outlive it inside `using (ExecutionContext.SuppressFlow())`."
         );
 
     public static ArgumentException ReturnsTask() =>

@@ -35,6 +35,29 @@ internal sealed class UpdateInStepsTests
     }
 
     [Test]
+    public async Task A_cancelled_update_says_that_its_earlier_steps_stay()
+    {
+        LoomMap<int, int> numbers = SuiteStore.Open().Map<int, int>("numbers");
+        await numbers.LoadAsync(Enumerable.Range(0, 1200), number => number);
+        using CancellationTokenSource stop = new();
+
+        await Assert.ThatAsync(
+            () => numbers.All().UpdateInStepsAsync(Raise, cancellationToken: stop.Token),
+            Throws.InstanceOf<OperationCanceledException>().With.Message.Contains("It has changed 1,000 records")
+        );
+
+        int Raise(int number)
+        {
+            if (number == 1100)
+            {
+                stop.Cancel();
+            }
+
+            return number + 1;
+        }
+    }
+
+    [Test]
     public Task A_record_with_several_entries_in_a_list_index_is_changed_once() => TagAsync(records: 150, tags: 3);
 
     [Test]

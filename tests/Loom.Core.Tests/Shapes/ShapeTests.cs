@@ -1,8 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Core.Model;
-using Loom.Core.Records;
-using Loom.Core.Shapes;
 using Loom.Testing;
 using Loom.TestNodes;
 using Loom.TestSupport;

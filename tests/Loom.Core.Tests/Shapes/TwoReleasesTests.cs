@@ -112,6 +112,58 @@ internal sealed class TwoReleasesTests
     }
 
     [Test]
+    [Needs(Need.Memory)]
+    public async Task An_old_server_keeps_a_newer_property_after_a_delete_of_the_whole_map([Range(0, 2)] int way)
+    {
+        await using SuiteStore test = new();
+        LoomMap<int, Named> old = new(test.Store, "m");
+        await old.PutAsync(1, new("Ann"));
+        LoomMap<int, WithIban> next = new(test.StartProcess().Store, "m");
+        await next.PutAsync(1, new("Ann", null));
+        await test.Store.DeleteAsync(KeyRange.Prefix("m/"));
+        WithIban ann = new("Ann", "DE89");
+        await (
+            way == 0 ? next.PutAsync(1, ann)
+            : way == 1 ? next.InsertAsync(1, ann)
+            : (Task)next.UpdateAsync(1, _ => ann)
+        );
+
+        await old.PutAsync(1, new("Anne"));
+
+        Assert.That(await next.GetAsync(1), Is.EqualTo(new WithIban("Anne", "DE89")));
+    }
+
+    [Test]
+    public async Task A_put_keeps_the_property_of_a_class_that_checks_no_shape()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, Named> old = new(store, "m");
+        await old.PutAsync(1, new("Ann"));
+        LoomMap<int, WithIban> next = new(store, "m", new LoomMapOptions { ChecksShape = false });
+        await store.CommitAsync(async t => t.Put(next, 1, (await t.GetAsync(next, 1))! with { Iban = "DE89" }));
+
+        await old.PutAsync(1, new("Anne"));
+
+        Assert.That(await next.GetAsync(1), Is.EqualTo(new WithIban("Anne", "DE89")));
+    }
+
+    [Test]
+    public async Task Extension_data_neither_drops_a_newer_property_nor_hides_a_derived_type()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, Open> old = new(store, "m");
+        await old.PutAsync(1, new() { Name = "Ann" });
+        LoomMap<int, WithIban> next = new(store, "m");
+        await next.PutAsync(1, new("Ann", "DE89"));
+
+        await old.PutAsync(1, new() { Name = "Anne" });
+
+        Assert.That(await next.GetAsync(1), Is.EqualTo(new WithIban("Anne", "DE89")));
+        await store.PutAsync("k", """{"$type":"refund","Name":"a"}""");
+        await Assert.ThatAsync(async () => await store.GetAsync<Open>("k"), IsUnreadable);
+    }
+
+    [Test]
     public async Task A_put_keeps_what_a_class_with_extension_data_has_written()
     {
         ILoomStore store = SuiteStore.Open();
@@ -252,6 +304,48 @@ internal sealed class TwoReleasesTests
 
     [Test]
     public Task A_set_becomes_a_list() => ChangeAsync<HashSet<int>, List<int>, FromSet>([1, 2], [1, 2], unfit: [1, 1]);
+
+    [Test]
+    public Task A_sorted_set_becomes_a_list() =>
+        ChangeAsync<SortedSet<int>, List<int>, FromSortedSet>([1], [1], unfit: [2, 1]);
+
+    [Test]
+    public Task A_set_in_a_dictionary_becomes_a_list() =>
+        ChangeAsync<Dictionary<string, HashSet<decimal>>, Dictionary<string, List<decimal>>, FromSets>(
+            new() { ["a"] = [1, 2] },
+            new() { ["a"] = [1, 2] },
+            unfit: new() { ["a"] = [1.0m, 1.00m] }
+        );
+
+    [Test]
+    public async Task The_former_type_may_come_back_although_it_has_never_written_and_its_attribute_must_stay()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, FromDouble>("m").PutAsync(1, new() { Amount = 3 });
+
+        Assert.That(await store.Map<int, Of<double>>("m").GetAsync(1), Is.EqualTo(new Of<double>(3)));
+        await Assert.ThatAsync(
+            () => store.Map<int, Of<decimal>>("m").PutAsync(2, new(1)),
+            ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch).And.Message.Contains("LoomFormerType(typeof(double))")
+        );
+    }
+
+    [Test]
+    public async Task A_new_token_or_total_is_not_silently_empty_in_all_older_records()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Named>("m").PutAsync(1, new("Ann"));
+
+        await Assert.ThatAsync(
+            async () => await store.Map<int, WithToken>("m").GetAsync(1),
+            ErrorCode
+                .IsThrown(LoomErrorCode.ShapeMismatch)
+                .And.Message.Contains("DefaultValue(typeof(Guid)")
+                .And.Message.Contains("WithToken.Total")
+                .And.Message.Not.Contains("Owner")
+                .And.Message.Not.Contains("WithToken.Price")
+        );
+    }
 
     [Test]
     public Task A_time_gets_an_offset() =>
@@ -437,6 +531,25 @@ internal sealed class TwoReleasesTests
     {
         [LoomFormerType(typeof(HashSet<int>))]
         public List<int> Amount { get; init; } = [];
+    }
+
+    internal sealed class FromSortedSet : IHasAmount<List<int>>
+    {
+        [LoomFormerType(typeof(SortedSet<int>))]
+        public List<int> Amount { get; init; } = [];
+    }
+
+    internal sealed class FromSets : IHasAmount<Dictionary<string, List<decimal>>>
+    {
+        [LoomFormerType(typeof(Dictionary<string, HashSet<decimal>>))]
+        public Dictionary<string, List<decimal>> Amount { get; init; } = [];
+    }
+
+    internal sealed record WithToken(string Name, Guid Owner, decimal Price, int Count)
+    {
+        public decimal Total { get; init; } = Price * Count;
+
+        public Guid Token { get; init; } = Guid.NewGuid();
     }
 
     internal sealed class FromTime : IHasAmount<DateTimeOffset>

@@ -135,6 +135,33 @@ internal sealed class DeploymentTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task An_old_server_skips_no_value_of_a_newer_type_although_the_record_has_changed_again(
+        [Values] bool isRolledBack
+    )
+    {
+        await Map<Shapes.Of<int>>().PutAsync(1, new(1));
+        await FeedAsync(Map<Shapes.Of<int>>(), new Shapes.Of<int>(1));
+        await Map<Shapes.Was<decimal>>().PutAsync(1, new(2.5m));
+        await Map<Shapes.Was<decimal>>().PutAsync(1, new(3));
+        await using (Run(Map<Shapes.Of<int>>()))
+        {
+            await ErrorAsync("set SubscriptionOptions.IgnoresUnknownMembers");
+        }
+
+        SubscriptionOptions options = Mirror<object>.Options();
+        options.IgnoresUnknownMembers = true;
+        await using IAsyncDisposable next = isRolledBack
+            ? Run(Map<Shapes.Of<int>>(), options)
+            : Run(Map<Shapes.Was<decimal>>());
+
+        await RowsAsync(isRolledBack ? new Shapes.Of<int>(3) : new Shapes.Was<decimal>(3));
+        Assert.That(
+            target.Changes.Any(one => Equals(one.Value, new Shapes.Was<decimal>(2.5m))),
+            Is.EqualTo(!isRolledBack)
+        );
+    }
+
+    [Test]
     public async Task A_class_with_only_some_members_continues_after_either_declaration(
         [Values("IgnoresUnknownMembers", "LoomRemoved")] string advice,
         [Values] bool isMessagePack

@@ -54,6 +54,10 @@ internal sealed class DroppedTaskTests
         """Action debit = async () => await Bank.DebitAsync(t, "ann"); debit();""",
         """Func<Task> debit = async () => await Bank.DebitAsync(t, "ann"); await debit();"""
     )]
+    [TestCase(
+        """await Task.Factory.StartNew(() => Bank.DebitAsync(t, "ann"));""",
+        """await Task.Factory.StartNew(() => Bank.DebitAsync(t, "ann")).Unwrap();"""
+    )]
     public async Task After_the_advice_the_transfer_is_whole(string wrong, string advised)
     {
         Assert.That((await Transfer(wrong).ErrorsAsync()).Select(one => one.Id), Is.EqualTo(["LOOMTXN001"]));

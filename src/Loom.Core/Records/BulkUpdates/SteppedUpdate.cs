@@ -62,7 +62,12 @@ internal sealed class SteppedUpdate<TKey, TValue>
             await RunUntilDoneAsync(ct).ConfigureAwait(false);
             return state.Changed;
         }
-        catch (Exception error) when (IsFailure(error, ct))
+        catch (OperationCanceledException stop) when (ct.IsCancellationRequested)
+        {
+            // The text of a step's own cancellation says that nothing was applied.
+            throw UpdateErrors.Cancelled(map.Name, named?.Name, state, stop, ct);
+        }
+        catch (Exception error) when (IsFailure(error))
         {
             if (named is not null)
             {
@@ -79,14 +84,8 @@ internal sealed class SteppedUpdate<TKey, TValue>
         }
     }
 
-    /// <summary>Returns false for a cancellation, and for the misuse of a name or a store, whose message says it all.</summary>
-    private bool IsFailure(Exception error, CancellationToken ct) =>
-        error switch
-        {
-            OperationCanceledException => !ct.IsCancellationRequested,
-            InvalidOperationException => step.FailedId is not null,
-            _ => true,
-        };
+    /// <summary>Returns false for the misuse of a name or a store, whose message says it all.</summary>
+    private bool IsFailure(Exception error) => error is not InvalidOperationException || step.FailedId is not null;
 
     private async Task RunUntilDoneAsync(CancellationToken ct)
     {

@@ -81,6 +81,25 @@ internal static class UpdateErrors
         return new OutcomeUnknownException(code, $"{stopped} {outcome} {Advice(name, isUnknown)}", error);
     }
 
+    /// <summary>Creates the error for a cancelled update, whose last step may be applied or not.</summary>
+    public static OperationCanceledException Cancelled(
+        string map,
+        string? name,
+        UpdateState state,
+        Exception inner,
+        CancellationToken token
+    )
+    {
+        string advice = name is null
+            ? "A new call starts again at the first record, so let its function leave a changed record as it is."
+            : "A call with the same name goes on from there.";
+        string text = string.Create(
+            CultureInfo.InvariantCulture,
+            $"The update of the map '{map}' was cancelled. It has changed {state.Changed:N0} records, and perhaps up to 1,000 more, and they stay changed. {advice}"
+        );
+        return new(text, inner, token);
+    }
+
     private static string Advice(string? name, bool isUnknown)
     {
         if (name is not null)

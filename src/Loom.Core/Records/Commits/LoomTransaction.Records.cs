@@ -311,7 +311,7 @@ public sealed partial class LoomTransaction
     )
     {
         if (
-            map.Version != 1
+            map.HasUnlistedRecords
             || next.Basis == 0
             || map.Shape.SeenIn(Reads.Store) is not { } seen
             || Reads.RecallUnwritten(KeyRange.Single(key)) is not { } old

@@ -34,8 +34,9 @@ public sealed partial class LoomTransaction
     /// </summary>
     /// <remarks>
     /// It flows across awaits, and is also set in the function of <c>UpdateAsync</c> and of a job's
-    /// <c>CompleteAsync</c>. Each run of a function has a new transaction, so do not keep it in a field. It is null
-    /// once the function has ended, also in a task that the function has started.
+    /// <c>CompleteAsync</c>. Each run of a function has a new transaction, so do not keep it in a field. A task that
+    /// the function has started and not awaited keeps the ended transaction, and each call on that throws. Otherwise such a task would
+    /// write by itself, even after the function has failed.
     /// </remarks>
     /// <example>
     /// <code>
@@ -49,7 +50,7 @@ public sealed partial class LoomTransaction
     /// }
     /// </code>
     /// </example>
-    public static LoomTransaction? Current => (LoomTransaction?)TransactionReads.Current?.Owner;
+    public static LoomTransaction? Current => (LoomTransaction?)TransactionReads.Inherited?.Owner;
 
     internal TransactionReads Reads { get; }
 

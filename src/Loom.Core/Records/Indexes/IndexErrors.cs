@@ -49,7 +49,12 @@ internal static class IndexErrors
     public static LoomException Misfit(MapIndexes map, StoredIndex stored, string id, Exception reason) =>
         new(
             LoomErrorCode.OutdatedMap,
-            $"The index '{stored.Name}' ({stored.Definition}) cannot read the new value of the record {Show(map, id)}: {reason.Message.TrimEnd('.')}. Nothing was applied. Keep the type of an indexed member. If no application needs the index any more, call DropIndexAsync.",
+            $"The index '{stored.Name}' ({stored.Definition}) cannot read the new value of the record {Show(map, id)}: {reason.Message.TrimEnd('.')}. Nothing was applied. "
+                + (
+                    map.Retires(stored)
+                        ? "That is the index of an earlier release, and not the one of this process. A host with AddMap drops it about a minute after its last use, and RebuildAsync drops it at once. Store such values after that."
+                        : "Keep the type of an indexed member. If no application needs the index any more, call DropIndexAsync."
+                ),
             WriteOutcome.NotApplied,
             reason
         );
@@ -68,7 +73,7 @@ internal static class IndexErrors
             LoomErrorCode.IndexNotBuilt,
             map.IsDeclared
                 ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was read or applied. Try again later."
-                : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed. Nothing was read or applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you."
+                : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed. Nothing was read or applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you. If servers with another definition of it still run, use AddMap: RebuildAsync drops theirs, and they can then not write."
         );
     }
 
@@ -106,7 +111,7 @@ internal static class IndexErrors
     public static LoomException UnknownValue(MapIndexes map, IndexLayout index, ReadOnlyMemory<byte> entry) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The index '{index.Name}' ({index.Definition}) has no value for the record {Show(map, KeyText.Of(index.Definition.Split(entry).Id))}, so a query might miss it. Nothing was read. If that record lacks the indexed member, give the member a constant default, as with [DefaultValue], or store its value in all records with: {Rewrite}. If it is no JSON, has another type there, or has too many indexed values, put it again or delete it."
+            $"The index '{index.Name}' ({index.Definition}) has no value for the record {Show(map, KeyText.Of(index.Definition.Split(entry).Id))}, so a query might miss it. Nothing was read. If that record lacks the indexed member, give the member a constant default, as with [DefaultValue], or store its value in all records with: {Rewrite}. If a newer release has changed the member's type, only that release can use an index on it. If the record is no JSON, has a wrong type there, or has too many indexed values, put it again or delete it."
         );
 
     public static LoomException CannotIndex(string record, Exception reason) =>

@@ -15,13 +15,14 @@ internal sealed class ChangedType
 {
     private readonly JsonTypeInfo former;
     private readonly JsonTypeInfo present;
+    private readonly Type formerType;
     private readonly bool wasSet;
 
     private ChangedType(Type formerType, JsonPropertyInfo member)
     {
         FormerName = NameOf(formerType);
-        wasSet =
-            FormerTypes.ElementOf(formerType) is not null && FormerTypes.FormOfCollection(formerType) == ShapeForms.Set;
+        this.formerType = formerType;
+        wasSet = HasSet(formerType);
         Type inner = InnermostOf(member.PropertyType);
         present = FormerTypes.ElementOf(member.PropertyType) is null
             ? FormerTypes.ContractOf(inner, StateMembers.ContractOf(member).Options)
@@ -63,7 +64,7 @@ internal sealed class ChangedType
 
     /// <summary>Returns whether a server with the former type would read this value as another one, and get no error.</summary>
     public bool IsMisreadByFormer(JsonNode? value) =>
-        (wasSet && value is JsonArray list && list.DistinctBy(one => one?.ToJsonString()).Count() < list.Count)
+        (wasSet && IsChangedBySet(value, formerType))
         || (former.Type != present.Type && SingleValuesOf(value).Any(one => IsMisread(one, former)));
 
     /// <summary>Returns whether the present type would read this stored value as another one, and get no error.</summary>
@@ -104,6 +105,46 @@ internal sealed class ChangedType
         {
             Replace(name, JsonNode.Parse(((Enum)name.Deserialize(present)!).ToString("D")));
         }
+    }
+
+    private static bool IsSet(Type collection) => FormerTypes.FormOfCollection(collection) == ShapeForms.Set;
+
+    private static bool HasSet(Type type) =>
+        FormerTypes.ElementOf(type) is { } element && (IsSet(type) || HasSet(element));
+
+    /// <summary>Returns whether a set at any depth of a former type might drop or reorder the elements of a value.</summary>
+    private static bool IsChangedBySet(JsonNode? value, Type type)
+    {
+        if (FormerTypes.ElementOf(type) is not { } element)
+        {
+            return false;
+        }
+
+        JsonNode?[] elements = value switch
+        {
+            JsonArray list => [.. list],
+            JsonObject dictionary => [.. dictionary.Select(entry => entry.Value)],
+            _ => [],
+        };
+        return (IsSet(type) && elements.Length > 1 && !AreKeptBy(type, elements))
+            || Array.Exists(elements, one => IsChangedBySet(one, element));
+    }
+
+    /// <summary>
+    /// Returns whether a set is certain to keep all elements in their order. That is not known of one that sorts or has its own
+    /// comparer, nor of objects and times, whose JSON does not show which are equal.
+    /// </summary>
+    private static bool AreKeptBy(Type set, JsonNode?[] elements)
+    {
+        Type element = InnermostOf(set);
+        return TypeFacts.IsOfRuntime(set)
+            && !set.Name.Contains("Sorted", StringComparison.Ordinal)
+            && !IsTime(element)
+            && Array.TrueForAll(elements, one => one is null or JsonValue)
+            && elements.DistinctBy(KeyOf).Count() == elements.Length;
+
+        static object? KeyOf(JsonNode? one) =>
+            one is JsonValue value && value.TryGetValue(out decimal number) ? number : one?.ToJsonString();
     }
 
     private static bool IsTime(Type type) => type == typeof(DateTime) || type == typeof(DateTimeOffset);

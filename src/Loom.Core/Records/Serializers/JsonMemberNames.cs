@@ -137,7 +137,9 @@ internal sealed partial class JsonMemberNames(JsonTypeInfo type, string? tag, bo
             return known;
         }
 
-        return takesAll && !TypeMarks.IsMark(name) ? new Member(name, null) : null;
+        return takesAll && name != ShapeForms.UsualDiscriminator && !TypeMarks.IsMark(name)
+            ? new Member(name, null)
+            : null;
     }
 
     /// <summary>Returns whether the type declares that it no longer needs a stored member.</summary>

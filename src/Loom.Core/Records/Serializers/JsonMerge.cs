@@ -37,7 +37,9 @@ internal sealed class JsonMerge(string key, UnknownMembers shape, bool keepsRemo
     )
     {
         byte[] merged =
-            !stored.IsEmpty && type.MayHaveUnknown(stored.Span) ? Merge(type, key, stored, next, shape) : next;
+            !stored.IsEmpty && (shape.HasOpenClass || type.MayHaveUnknown(stored.Span))
+                ? Merge(type, key, stored, next, shape)
+                : next;
         if (shape.HasRequired)
         {
             RequireComplete(type, key, merged, shape);
@@ -55,7 +57,7 @@ internal sealed class JsonMerge(string key, UnknownMembers shape, bool keepsRemo
     )
     {
         using JsonDocument? old = TryParse(stored, type.Parsing);
-        if (old is null || type.FirstUnknown(old.RootElement, countsAll: true) is null)
+        if (old is null || (!shape.HasOpenClass && type.FirstUnknown(old.RootElement, countsAll: true) is null))
         {
             return next;
         }
@@ -226,7 +228,12 @@ internal sealed class JsonMerge(string key, UnknownMembers shape, bool keepsRemo
         {
             if (type.Find(member.Name) is { } known)
             {
-                added.Remove(known.Name);
+                // Extension data brings a member along only if the object was read, and not if it is a new one.
+                if (!added.Remove(known.Name) && known.Source is null && shape.Lists(type.Type.Type, member.Name))
+                {
+                    next[member.Name] = type.Parse(JsonMarshal.GetRawUtf8Value(member.Value));
+                }
+
                 Visit(known.Inner, member.Value, next[known.Name]);
                 continue;
             }

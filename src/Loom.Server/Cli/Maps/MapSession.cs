@@ -134,6 +134,23 @@ internal sealed class MapSession(CommandSession session, string name)
             );
     }
 
+    /// <summary>
+    /// Makes each later write of the map read its old record. Otherwise a running application would overwrite records of a later
+    /// version, and drop the members that its class does not know.
+    /// </summary>
+    public Task<TransactionResult> RequireReadsAsync() =>
+        session.Client.WriteAsync(store =>
+            store.TransactAsync(
+                new Transaction(
+                    [new VersionKey("").IsUnchanged(Keys.Version)],
+                    [],
+                    [VersionKey.RequireReads(Keys.Version)]
+                ),
+                null,
+                Token
+            )
+        );
+
     public CommandException Changed(string key, long revision) =>
         new(
             ExitCode.CompareFailed,

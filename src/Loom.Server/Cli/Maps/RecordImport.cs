@@ -120,7 +120,7 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         {
             if (hasVersions || mayHaveOtherMembers)
             {
-                await RequireReadsAsync();
+                await map.RequireReadsAsync();
             }
 
             foreach (List<ExportedRecord> batch in Batches(ExportFile.Read(file, path)))
@@ -141,23 +141,6 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
 
         return Report();
     }
-
-    /// <summary>
-    /// Makes each later write of the map read its old record. Otherwise a running application would overwrite records of a later
-    /// version, and drop the members that its class does not know.
-    /// </summary>
-    private Task<TransactionResult> RequireReadsAsync() =>
-        map.Session.Client.WriteAsync(store =>
-            store.TransactAsync(
-                new Transaction(
-                    [new VersionKey("").IsUnchanged(map.Keys.Version)],
-                    [],
-                    [VersionKey.RequireReads(map.Keys.Version)]
-                ),
-                null,
-                map.Token
-            )
-        );
 
     private async Task ImportAsync(List<ExportedRecord> batch)
     {

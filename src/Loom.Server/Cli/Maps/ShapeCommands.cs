@@ -59,6 +59,11 @@ internal static class ShapeCommands
                 RequireConsent(map, state.Records);
             }
 
+            if (state.Records > 0)
+            {
+                await map.RequireReadsAsync();
+            }
+
             Revision revision = await map.ReplaceShapeAsync(
                 state.Shape,
                 next: default,

@@ -58,7 +58,7 @@ internal sealed class Source(string body, string types = "")
 
         // AD0001 reports an exception of an analyzer.
         ILookup<bool, Diagnostic> byIsOurs = all.Where(one =>
-                one.Severity == DiagnosticSeverity.Error || one.Id == "AD0001"
+                one.Severity == DiagnosticSeverity.Error || one.Id is "AD0001" or "LOOMTXN002"
             )
             .ToLookup(one => one.Id.StartsWith("LOOM", StringComparison.Ordinal));
         Assert.That(byIsOurs[false], Is.Empty, types);

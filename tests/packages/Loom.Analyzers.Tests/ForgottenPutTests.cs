@@ -1,0 +1,47 @@
+using Loom.Analyzers.Tests.Support;
+using NUnit.Framework;
+
+namespace Loom.Analyzers.Tests;
+
+/// <summary>Goal: a function that changes a record as with EF Core, and writes nothing, gets a warning.</summary>
+internal sealed class ForgottenPutTests
+{
+    private const string Types = """
+        class Customer
+        {
+            public int Visits { get; set; }
+            public List<string> Tags { get; } = [];
+            public void Visit() => Visits++;
+            public static void Save(Customer customer) => LoomTransaction.Current!.Put("ann", customer);
+        }
+        """;
+
+    [TestCase("ann!.Visits++;")]
+    [TestCase("ann!.Visits = 1;")]
+    [TestCase("ann!.Visit();")]
+    [TestCase("""ann!.Tags.Add("new"); ann.Visits += 1;""")]
+    public async Task After_the_advice_the_change_is_stored(string change)
+    {
+        Assert.That((await Commit(change).ErrorsAsync()).Select(one => one.Id), Is.EqualTo(["LOOMTXN002"]));
+
+        Source right = Commit($"""{change} t.Put("ann", ann);""");
+        Assert.That(await right.ErrorsAsync(), Is.Empty);
+        Assert.That(await right.RunAsync(), Is.EqualTo(1));
+    }
+
+    [TestCase("int visits = ann!.Visits; visits++;")]
+    [TestCase("""ann!.Visits--; if (ann.Visits < 0) { return; } t.Put("ann", ann);""")]
+    [TestCase("ann!.Visit(); Customer.Save(ann);")]
+    public async Task A_function_that_only_reads_or_may_write_gets_none(string code) =>
+        Assert.That(await Commit(code).ErrorsAsync(), Is.Empty);
+
+    private static Source Commit(string code) =>
+        new(
+            $$"""
+            await store.PutAsync("ann", new Customer());
+            await store.CommitAsync(async t => { Customer? ann = await t.GetAsync<Customer>("ann"); {{code}} });
+            return (await store.GetAsync<Customer>("ann"))!.Visits;
+            """,
+            Types
+        );
+}
