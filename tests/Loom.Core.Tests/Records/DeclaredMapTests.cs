@@ -223,7 +223,7 @@ internal sealed class DeclaredMapTests
     {
         await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), Both);
-        await test.Store.CommitAsync(t =>
+        await old.Users.Store.CommitAsync(t =>
             Enumerable.Range(-150, 300).ToList().ForEach(key => t.Put(old.Users, key, new User($"u{key}", 20)))
         );
         await old.Users.PutAsync(1, new User("ann", 1));

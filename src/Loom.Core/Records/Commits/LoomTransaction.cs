@@ -42,11 +42,11 @@ public sealed partial class LoomTransaction
     /// <code>
     /// if (LoomTransaction.Current is { } t)
     /// {
-    ///     t.Enqueue(events, message);
+    ///     t.Put("audit/last", "order placed");
     /// }
     /// else
     /// {
-    ///     await events.EnqueueAsync(message);
+    ///     await store.PutAsync("audit/last", "order placed");
     /// }
     /// </code>
     /// </example>
