@@ -34,7 +34,7 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
-      - name: Install micromamba, with which the full tier gets Kubernetes, Helm and an S3 server
+      - name: Install micromamba, with which the tests get DuckDB, Kubernetes, Helm and an S3 server
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

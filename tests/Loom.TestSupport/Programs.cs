@@ -2,7 +2,8 @@ namespace Loom.TestSupport;
 
 /// <summary>
 /// The programs that <c>.ci/programs</c> has unpacked: etcd 3.5 with etcdctl and etcdutl, and those of conda-forge.
-/// Only tests of <see cref="Tier.Full"/> may use the latter. <see cref="Interop"/> finds the programs of the path.
+/// Of the latter, only DuckDB is there outside of <see cref="Tier.Full"/>. <see cref="Interop"/> finds the programs of
+/// the path.
 /// </summary>
 internal static class Programs
 {

@@ -107,7 +107,7 @@ internal static class RecordKeyText
     /// <summary>
     /// Returns the usual spelling of a stored integer, or null unless the text is exactly what a map stores for one.
     /// </summary>
-    private static string? ShowInteger(string stored)
+    public static string? ShowInteger(string stored)
     {
         bool isNegative = stored.StartsWith('-');
         if (

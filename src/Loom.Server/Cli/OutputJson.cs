@@ -60,6 +60,8 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(RecordImportOutput))]
 [JsonSerializable(typeof(ExportStartOutput))]
 [JsonSerializable(typeof(ExportEndOutput))]
+[JsonSerializable(typeof(TableOutput))]
+[JsonSerializable(typeof(TableListOutput))]
 [JsonSerializable(typeof(MemberOutput))]
 [JsonSerializable(typeof(NameOutput))]
 [JsonSerializable(typeof(PairOutput))]

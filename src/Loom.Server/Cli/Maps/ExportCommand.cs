@@ -2,23 +2,57 @@ using System.CommandLine;
 using System.Text;
 using Loom.AspNetCore.Records;
 using Loom.Core.Shapes;
+using Loom.Server.Cli.Maps.Reports;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Maps;
 
-/// <summary>Defines <c>loom map export</c>. <see cref="ExportFile"/> describes the format, and reads it.</summary>
+/// <summary>
+/// Defines <c>loom map export</c>. <see cref="ExportFile"/> describes the format that it prints, and reads it. With
+/// <c>--to</c>, <see cref="TableExport"/> does the work.
+/// </summary>
 internal static class ExportCommand
 {
-    public static Command Create(CommandLineOptions common) =>
-        MapCommands.OnMap(
-            common,
-            new("export", "Print all records of a map at one revision, as JSON lines for loom map import"),
-            async (_, map) =>
-            {
-                MapState state = await map.RequireStateAsync();
-                return await map.Session.Client.ReadAsync(store => WriteAsync(map, store, state));
-            }
+    public static Command Create(CommandLineOptions common)
+    {
+        Command command = new(
+            "export",
+            "Print a map at one revision for loom map import, or write several maps as tables for reports"
         );
+        Argument<string[]> names = command.Argument<string[]>(
+            "map",
+            "the map's name, or several names with --to",
+            ArgumentArity.OneOrMore
+        );
+        Option<string?> to = command.Option<string?>(
+            "--to",
+            "write typed tables for DuckDB into this new or empty folder",
+            "folder"
+        );
+        return common.SetAction(command, (parsed, session) =>
+            RunAsync(session, parsed.GetRequiredValue(names), parsed.GetValue(to))
+        );
+    }
+
+    private static async Task<int> RunAsync(CommandSession session, string[] names, string? folder)
+    {
+        MapSession[] maps = [.. names.Distinct().Select(name => MapCommands.Open(session, name))];
+        if (!string.IsNullOrEmpty(folder))
+        {
+            return await new TableExport(session, folder).RunAsync(maps);
+        }
+
+        if (folder is not null || maps is not [MapSession map])
+        {
+            throw CommandException.Usage(
+                "an export of tables needs a folder, and nothing was written",
+                "add --to FOLDER, or name only one map to print it for loom map import"
+            );
+        }
+
+        MapState state = await map.RequireStateAsync();
+        return await session.Client.ReadAsync(store => WriteAsync(map, store, state));
+    }
 
     private static RawJson? ShapeOf(CommandSession session, MapState state)
     {

@@ -63,6 +63,12 @@ internal sealed record ExportStartOutput(string ExportOf, long Revision, RawJson
 /// <summary>The last line of an export. Its count of records shows that the file is complete.</summary>
 internal sealed record ExportEndOutput(long ExportedRecords) : IJsonOutput;
 
+/// <summary>One table in the JSON output of <c>loom map export --to</c>.</summary>
+internal sealed record TableOutput(string Table, string Map, int Version, long Records, string[] Notes) : IJsonOutput;
+
+/// <summary>The field that stands beside the tables of an export with <c>-o json</c>: the revision that all of them show.</summary>
+internal sealed record TableListOutput(long Revision) : IJsonOutput;
+
 /// <summary>
 /// The JSON output of <c>loom map import</c>, which counts the records by outcome. <c>Kept</c> counts the keys for
 /// which the map has kept another value.
