@@ -54,7 +54,13 @@ internal static class ScalarColumns
 
     /// <summary>Converts a time to UTC, so that a report does not depend on the zone of the machine that runs it.</summary>
     private static string? TimestampOf(string text) =>
-        DateTimeOffset.TryParseExact(text, TimeFormats, Invariant, DateTimeStyles.AssumeUniversal, out var time)
+        DateTimeOffset.TryParseExact(
+            text,
+            TimeFormats,
+            Invariant,
+            DateTimeStyles.AssumeUniversal,
+            out DateTimeOffset time
+        )
             ? time.UtcDateTime.ToString("O", Invariant)
             : null;
 
