@@ -19,6 +19,8 @@ internal sealed class PageRun : IDisposable
         "tests/Loom.Repository.Tests/Docs/setups.sh"
     );
 
+    private const string SetupWithDuckDb = "reports";
+
     /// <summary>Below the ten minutes after which .ci/run ends a test without its output.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(6);
 
@@ -59,6 +61,11 @@ internal sealed class PageRun : IDisposable
         if (page.Setup == "records")
         {
             await run.AddRecordsAsync();
+        }
+
+        if (page.Setup == SetupWithDuckDb)
+        {
+            await ReportRecords.AddAsync(Path.Combine(run.root, "work", "loom-data"));
         }
 
         return await run.RunAsync();
@@ -161,7 +168,7 @@ internal sealed class PageRun : IDisposable
         [
             $"exec </dev/null >runner.log 2>&1; . {Quote(Setups)}",
             $"enter {Quote(TestRun.Repository)} {Quote(loom)}",
-            $"setup_{page.Setup} {(page.Setup == SetupWithS3 ? Quote(Programs.Require("weed")) : "")}",
+            $"setup_{page.Setup} {SetupArgument()}",
         ];
         foreach (ShellBlock block in blocks)
         {
@@ -185,6 +192,15 @@ internal sealed class PageRun : IDisposable
 
         return new StringBuilder().AppendJoin('\n', script).Append("\nat end\n").ToString();
     }
+
+    /// <summary>Returns the path of the program that the page's setup needs, if it needs one.</summary>
+    private string SetupArgument() =>
+        page.Setup switch
+        {
+            SetupWithS3 => Quote(Programs.Require("weed")),
+            SetupWithDuckDb => Quote(Programs.Require("duckdb")),
+            _ => "",
+        };
 
     private static IEnumerable<string> Checks(ShellBlock block) =>
         [

@@ -18,6 +18,12 @@ setup_node() {
 setup_jobs() { setup_node; }
 setup_records() { setup_node; }
 
+# The same, with the maps of ReportRecords. The argument is DuckDB.
+setup_reports() {
+    ln -s "$1" "$_root/bin/duckdb"
+    setup_node
+}
+
 # east1, west1 and south1 in three datacenters. The reader sits at east1, which also listens on 127.0.0.1:2379.
 setup_cluster() {
     member east1 --listen-client-urls http://10.0.1.1:2379,http://127.0.0.1:2379
