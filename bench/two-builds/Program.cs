@@ -1,5 +1,6 @@
 // One side of run.py. It opens a store, and then makes one kind of call for each line of its input. One source compiles
-// against both builds. side.py defines HAS_LOAD for one that has LoomMap.LoadAsync.
+// against both builds. side.py defines HAS_LOAD for one that has LoomMap.LoadAsync, and HAS_LINQ for one whose queries
+// are expressions.
 using System.Diagnostics;
 using System.Text;
 
@@ -22,7 +23,11 @@ byte[][] keyBytes = [.. keys.Select(Encoding.UTF8.GetBytes)];
 await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = args[0] });
 LoomMap<string, Item> map = new(store, "map");
 LoomMap<long, Account> accounts = new(store, "accounts");
+#if HAS_LINQ
+accounts.AddIndex("customer", account => account.Customer);
+#else
 LoomIndex<string, long, Account> byCustomer = accounts.AddIndex("customer", account => account.Customer);
+#endif
 accounts.AddIndex("balance", account => account.Balance);
 long loaded = 0;
 
@@ -95,7 +100,12 @@ Dictionary<string, Func<Task<int>>> kinds = new()
         }),
     ["50 records by an index"] = async () =>
     {
-        LoomQuery<long, Account> query = byCustomer.EqualTo(Account.Open(Random.Shared.NextInt64(loaded)).Customer);
+        string customer = Account.Open(Random.Shared.NextInt64(loaded)).Customer;
+#if HAS_LINQ
+        LoomQuery<long, Account> query = accounts.Where(account => account.Customer == customer);
+#else
+        LoomQuery<long, Account> query = byCustomer.EqualTo(customer);
+#endif
 #if HAS_LOAD
         int found = (await query.WithConsistency(ReadConsistency.Local).ToPageAsync(50)).Items.Count;
 #else

@@ -9,8 +9,9 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
     private const double MiB = 1 << 20;
 
     private readonly LoomMap<long, BankAccount> accounts = new(store, "accounts");
-    private LoomIndex<string, long, BankAccount> byCustomer = null!;
-    private LoomIndex<long, long, BankAccount> byBalance = null!;
+    private Func<string, LoomQuery<long, BankAccount>> ofCustomer = null!;
+    private Func<Task<long>> countEntries = null!;
+    private Func<Task> rebuildIndexes = null!;
 
     private static long Heap => GC.GetTotalMemory(forceFullCollection: true);
 
@@ -31,8 +32,7 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
         await using (store)
         {
             SizeSteps run = new(store, root, records);
-            run.byCustomer = run.accounts.AddIndex("customer", account => account.Customer);
-            run.byBalance = run.accounts.AddIndex("balance", account => account.Balance);
+            run.AddIndexes();
             foreach (string step in steps)
             {
                 await MeasureAsync(step, () => run.RunAsync(step, port));
@@ -148,8 +148,7 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
 
     private async Task BuildAsync()
     {
-        await byCustomer.RebuildAsync();
-        await byBalance.RebuildAsync();
+        await rebuildIndexes();
     }
 
     /// <summary>Drops an index, and waits for the store to delete the key that the index has for each record.</summary>
@@ -204,10 +203,31 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
         }
     }
 
+    /// <summary>Adds the two indexes, and hides how each build queries them.</summary>
+    private void AddIndexes()
+    {
+#if HAS_LINQ
+        LoomIndex byCustomer = accounts.AddIndex("customer", account => account.Customer);
+        LoomIndex byBalance = accounts.AddIndex("balance", account => account.Balance);
+        ofCustomer = customer => accounts.Where(account => account.Customer == customer);
+        countEntries = () => accounts.LongCountAsync(account => account.Balance > long.MinValue);
+#else
+        LoomIndex<string, long, BankAccount> byCustomer = accounts.AddIndex("customer", account => account.Customer);
+        LoomIndex<long, long, BankAccount> byBalance = accounts.AddIndex("balance", account => account.Balance);
+        ofCustomer = customer => byCustomer.EqualTo(customer);
+        countEntries = async () => await byBalance.All().CountAsync();
+#endif
+        rebuildIndexes = async () =>
+        {
+            await byCustomer.RebuildAsync();
+            await byBalance.RebuildAsync();
+        };
+    }
+
     private async Task CountAsync()
     {
         Print("records", await accounts.All().CountAsync());
-        Print("entries of an index", await byBalance.All().CountAsync());
+        Print("entries of an index", await countEntries());
     }
 
     private async Task QueryAsync()
@@ -217,7 +237,7 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
         {
             string customer = BankAccount.CustomerName(Random.Shared.Next(records / BankAccount.PerCustomer));
             long start = Stopwatch.GetTimestamp();
-            int found = (await byCustomer.EqualTo(customer).ToPageAsync(100)).Items.Count;
+            int found = (await ofCustomer(customer).ToPageAsync(100)).Items.Count;
             milliseconds[i] = Stopwatch.GetElapsedTime(start).TotalMilliseconds;
             if (found != BankAccount.PerCustomer)
             {
@@ -248,8 +268,9 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
         await store.Cluster.AddMemberAsync(second.Name, second.PeerUrls, second.Datacenter);
         await using LoomStore joined = await LoomStore.OpenAsync(OptionsOf(root, second, MemberAt("first", firstPort)));
         await UntilAsync(() => joined.Status.Revision.Number >= store.Status.Revision.Number);
-        LoomMap<long, BankAccount> copy = new(joined, "accounts");
-        Print("entries of an index", await copy.AddIndex("balance", account => account.Balance).All().CountAsync());
+        SizeSteps copy = new(joined, root, records);
+        copy.AddIndexes();
+        Print("entries of an index", await copy.countEntries());
     }
 
     internal sealed record Article(string[] Tags, DateTime Changed);

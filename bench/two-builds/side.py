@@ -22,6 +22,12 @@ PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
   </ItemGroup>
 </Project>"""
 
+# The program follows the API of each build. A build has a feature if it has this file.
+FEATURES = {
+    "HAS_LOAD": "src/Loom.Core/Records/LoomMap.Load.cs",
+    "HAS_LINQ": "src/Loom.Core/Records/Queries/QueryPlanner.cs",
+}
+
 
 def build(checkout, folder):
     if checkout.endswith(".dll"):
@@ -29,7 +35,7 @@ def build(checkout, folder):
     folder.mkdir(exist_ok=True)
     source = pathlib.Path(__file__).resolve().parent
     checkout = pathlib.Path(checkout).resolve()
-    constants = "HAS_LOAD" if (checkout / "src/Loom.Core/Records/LoomMap.Load.cs").exists() else ""
+    constants = ";".join(name for name, path in FEATURES.items() if (checkout / path).exists())
     (folder / "side.csproj").write_text(PROJECT.format(source=source, checkout=checkout, constants=constants))
     subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
     return folder / "bin/Release/net10.0/side.dll"

@@ -38,10 +38,12 @@ internal sealed class NativeChanges(ILoomStore store)
         await FollowAdviceAsync();
 
         LoomMap<int, NewSale> next = OpenNew();
-        LoomIndex<decimal, int, NewSale> byFee = next.AddIndex("fee", sale => sale.Fee);
+        LoomIndex byFee = next.AddIndex("fee", sale => sale.Fee);
         await byFee.RebuildAsync();
         Expect("an old record", await next.GetAsync(1), NewTea);
-        Expect("the index", string.Join(',', (await byFee.EqualTo(2.5m).ToListAsync()).Select(one => one.Key)), "1");
+        LoomQuery<int> withFee = next.Where(sale => sale.Fee == 2.5m).Select((key, _) => key);
+        Expect("the index", (await withFee.ExplainAsync()).IndexName, "fee");
+        Expect("a query by the index", string.Join(',', await withFee.ToListAsync()), "1");
 
         NewSale filled = NewTea with { Fee = 9m, Phone = "123", IsActive = false, Parts = [new("cup", 10)] };
         await next.PutAsync(2, filled);

@@ -34,6 +34,7 @@ catch (LoomException refusal)
 }
 
 await new NativeChanges(client).RunAsync();
+await new NativeQueries(client).RunAsync();
 
 int unexpected = 0;
 foreach (CommonTypes.Case common in CommonTypes.All)

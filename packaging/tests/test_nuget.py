@@ -181,6 +181,7 @@ class Packages(Case):
         shutil.copy(REPOSITORY / "tests/Loom.Core.Tests/Values/CommonTypes.cs", project)
         shutil.copy(PACKAGING / "tests/NativeValues.cs", project)
         shutil.copy(PACKAGING / "tests/NativeChanges.cs", project)
+        shutil.copy(PACKAGING / "tests/NativeQueries.cs", project)
         self.write_project(project, "Microsoft.NET.Sdk", "Exe", ["Loom.Client"])
         noda = re.search(r'"NodaTime" Version="(.*?)"', (REPOSITORY / "Directory.Packages.props").read_text())[1]
         (project / "Directory.Build.props").write_text(
@@ -197,6 +198,7 @@ class Packages(Case):
         said = run(project / "out/native", client)
         self.assertIn("0 unexpected", said)
         self.assertIn("changes of a class: 0 wrong", said)
+        self.assertIn("queries: 0 wrong", said)
         self.assertIn('{"Name":"mate","Price":2,"Tags":["hot"],"Day":1,"Stock":3}', said)
         self.assertIn('Renamed.Title, put [property: JsonPropertyName("Name")]', said)
         run(*publish, "-p:IlcTrimMetadata=true", env=QUICK)

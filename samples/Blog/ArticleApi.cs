@@ -59,7 +59,7 @@ internal sealed class ArticleApi(
             }
 
             t.Delete(articles, article.Key);
-            await t.Query(comments.WithLeadingParts(article.Key)).DeleteAsync();
+            await t.Query(CommentsOf(article.Key)).ExecuteDeleteAsync();
             await CountTagsAsync(t, article.Value, -1);
             return Results.NoContent();
         });
@@ -70,34 +70,50 @@ internal sealed class ArticleApi(
             t.Put(comments, ((await FindAsync(slug)).Key, id), new Comment(await accounts.IdOfAsync(user), body))
         );
 
-    public async Task<List<Comment>> CommentsAsync(string slug) =>
-        await comments.WithLeadingParts((await FindAsync(slug)).Key).Select(record => record.Value).ToListAsync();
+    public async Task<List<Comment>> CommentsAsync(string slug)
+    {
+        LoomRecord<long, Article> article = await FindAsync(slug);
+        return await CommentsOf(article.Key).ToListAsync();
+    }
 
+    /// <summary>Each filter that the request has adds a condition. Nothing is read until the page is asked for.</summary>
     public async Task<ArticlePage> ListAsync(string? tag, string? author, string? cursor)
     {
-        long? authorId = author is null ? null : await accounts.IdOfAsync(author);
-        LoomQuery<long, Article> query =
-            tag is not null ? articles.ByTag.WithLeadingParts(tag)
-            : authorId is not null ? articles.ByAuthor.WithLeadingParts(authorId)
-            : articles.ByDate.All();
-        return await NewestAsync(query.Where(article => authorId is null || article.AuthorId == authorId), cursor);
+        LoomQuery<long, Article> query = articles;
+        if (tag is not null)
+        {
+            query = query.Where(article => article.Tags.Contains(tag));
+        }
+
+        if (author is not null)
+        {
+            long authorId = await accounts.IdOfAsync(author);
+            query = query.Where(article => article.AuthorId == authorId);
+        }
+
+        return await NewestAsync(query, cursor);
     }
 
+    /// <summary>Loom has no joins. So one query finds the authors, and a second one their articles.</summary>
     public async Task<ArticlePage> FeedAsync(string user, string? cursor)
     {
-        HashSet<long> authors = await follows
-            .WithLeadingParts(await accounts.IdOfAsync(user))
-            .Select(record => record.Key.Author)
-            .ToHashSetAsync();
-        return await NewestAsync(articles.ByDate.All().Where(article => authors.Contains(article.AuthorId)), cursor);
+        long follower = await accounts.IdOfAsync(user);
+        List<long> authors = await follows
+            .Where((key, _) => key.Follower == follower)
+            .Select((key, _) => key.Author)
+            .ToListAsync();
+        return await NewestAsync(articles.Where(article => authors.Contains(article.AuthorId)), cursor);
     }
 
-    public async Task<Dictionary<string, int>> TagsAsync() =>
-        await tags.All().ToDictionaryAsync(record => record.Key, record => record.Value);
+    public Task<Dictionary<string, int>> TagsAsync() =>
+        tags.WithKeys().ToDictionaryAsync(tag => tag.Key, tag => tag.Value);
 
     private async Task<ArticlePage> NewestAsync(LoomQuery<long, Article> query, string? cursor)
     {
-        LoomPage<long, Article> page = await query.Descending().ToPageAsync(PageSize, cursor);
+        Page<LoomRecord<long, Article>> page = await query
+            .OrderByDescending(article => article.CreatedAt)
+            .WithKeys()
+            .ToPageAsync(PageSize, cursor);
         IReadOnlyDictionary<long, User> authors = await users.GetManyAsync(
             page.Items.Select(record => record.Value.AuthorId)
         );
@@ -107,14 +123,18 @@ internal sealed class ArticleApi(
                 record.Value.Title,
                 record.Value.Tags,
                 authors[record.Value.AuthorId].Name,
-                await comments.WithLeadingParts(record.Key).CountAsync()
+                await CommentsOf(record.Key).CountAsync()
             ))
         );
         return new ArticlePage(views, page.NextCursor);
     }
 
+    /// <summary>A condition on the first part of the key needs no index.</summary>
+    private LoomQuery<(long Article, Guid Id), Comment> CommentsOf(long articleId) =>
+        comments.Where((key, _) => key.Article == articleId);
+
     private async Task<LoomRecord<long, Article>> FindAsync(string slug) =>
-        await articles.BySlug.EqualTo(slug).FirstOrDefaultAsync()
+        await articles.Where(article => article.Slug == slug).WithKeys().FirstOrDefaultAsync()
         ?? throw new KeyNotFoundException($"There is no article {slug}.");
 
     private async Task CountTagsAsync(LoomTransaction t, Article article, int change)

@@ -20,31 +20,24 @@ internal sealed class Users : LoomMap<long, User>
     public Users(ILoomStore store)
         : base(store, "users")
     {
-        ByName = AddIndex("name", user => user.Name, unique: true);
+        AddIndex("name", user => user.Name, unique: true);
         AddIndex("email", user => user.Email.ToLowerInvariant(), unique: true);
     }
-
-    public LoomIndex<string, long, User> ByName { get; }
 }
 
+/// <summary>No query names an index. Loom picks the one that fits, and the answer is the same without it.</summary>
 internal sealed class Articles : LoomMap<long, Article>
 {
     public Articles(ILoomStore store)
         : base(store, "articles")
     {
-        BySlug = AddIndex("slug", article => article.Slug, unique: true);
-        ByDate = AddIndex("date", article => article.CreatedAt);
-        ByAuthor = AddIndex("author", article => article.AuthorId, article => article.CreatedAt);
-        ByTag = AddListIndex("tag", article => article.Tags, article => article.CreatedAt);
+        AddIndex("slug", article => article.Slug, unique: true);
+
+        // Each list shows the newest articles first. These indexes end with the date, so a page needs no sorting.
+        AddIndex("date", article => article.CreatedAt);
+        AddIndex("author", article => article.AuthorId, article => article.CreatedAt);
+        AddListIndex("tag", article => article.Tags, article => article.CreatedAt);
     }
-
-    public LoomIndex<string, long, Article> BySlug { get; }
-
-    public LoomIndex<DateTimeOffset, long, Article> ByDate { get; }
-
-    public LoomIndex<(long, DateTimeOffset), long, Article> ByAuthor { get; }
-
-    public LoomIndex<(string, DateTimeOffset), long, Article> ByTag { get; }
 }
 
 /// <summary>The key begins with the article, so the comments of one article lie together, oldest first.</summary>

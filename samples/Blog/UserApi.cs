@@ -25,6 +25,6 @@ internal sealed class UserApi(ILoomStore store, Users users, Follows follows)
         await follows.DeleteAsync((await IdOfAsync(user), await IdOfAsync(name)));
 
     public async Task<long> IdOfAsync(string name) =>
-        (await users.ByName.EqualTo(name).FirstOrDefaultAsync())?.Key
+        (await users.Where(user => user.Name == name).WithKeys().FirstOrDefaultAsync())?.Key
         ?? throw new KeyNotFoundException($"There is no user {name}.");
 }

@@ -15,9 +15,7 @@ app.MapHealthChecks("/readyz");
 Provisioning provisioning = app.Services.GetRequiredService<Provisioning>();
 app.MapPut("/clusters/{name}", provisioning.CreateAsync);
 app.MapGet("/clusters", (CancellationToken ct) =>
-    provisioning.Clusters.All().ToDictionaryAsync(record => record.Key, record => record.Value, null, ct)
+    provisioning.Clusters.WithKeys().ToDictionaryAsync(record => record.Key, record => record.Value, ct)
 );
-app.MapGet("/tasks", (CancellationToken ct) =>
-    provisioning.Tasks.All().Select(record => record.Value).ToArrayAsync(ct)
-);
+app.MapGet("/tasks", (CancellationToken ct) => provisioning.Tasks.ToArrayAsync(ct));
 app.Run();

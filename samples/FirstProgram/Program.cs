@@ -5,9 +5,9 @@ using Loom.Jobs;
 await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = "shop-data" });
 JobQueue receipts = store.Jobs("receipts");
 
-// A map holds records by their key. Its index finds them by another member.
+// A map holds records by their key.
 LoomMap<string, Item> stock = store.Map<string, Item>("stock");
-LoomIndex<string, string, Item> byShelf = stock.AddIndex("shelf", item => item.Shelf);
+stock.AddIndex("shelf", item => item.Shelf); // optional: it makes queries by shelf fast
 await stock.PutAsync("apple", new Item(Shelf: "fruit", Count: 10));
 
 // One transaction sells an apple and enqueues a background job. Both are stored, or neither.
@@ -18,7 +18,8 @@ string jobId = await store.CommitAsync(async t =>
     return t.Enqueue(receipts, new Receipt("ann@example.com"));
 });
 
-await foreach (LoomRecord<string, Item> fruit in byShelf.EqualTo("fruit"))
+// A query is LINQ, and runs in the store.
+await foreach (LoomRecord<string, Item> fruit in stock.Where(item => item.Shelf == "fruit").WithKeys())
 {
     Console.WriteLine($"{fruit.Value.Count} {fruit.Key}s are left");
 }

@@ -16,7 +16,7 @@ internal sealed class Billing(LoomMap<long, Invoice> invoices, IConfiguration co
 
         // A query is linearizable: it sees the last invoice of the leader before. If a write below fails, Loom starts
         // the service again, and this line finds out whether that write was applied.
-        long number = await invoices.All().CountAsync(cancellationToken);
+        long number = await invoices.CountAsync(cancellationToken);
 
         using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(200));
         while (await timer.WaitForNextTickAsync(cancellationToken))

@@ -14,7 +14,5 @@ builder.Services.AddSingleton(services => new LoomMap<long, Invoice>(
 
 WebApplication app = builder.Build();
 app.MapHealthChecks("/readyz");
-app.MapGet("/invoices", (LoomMap<long, Invoice> invoices, CancellationToken ct) =>
-    invoices.All().Select(record => record.Value).ToArrayAsync(ct)
-);
+app.MapGet("/invoices", (LoomMap<long, Invoice> invoices, CancellationToken ct) => invoices.ToArrayAsync(ct));
 app.Run();

@@ -18,6 +18,6 @@ app.MapHealthChecks("/readyz");
 app.MapPut("/orders/{id}", (long id, Order order, LoomMap<long, Order> orders) => orders.PutAsync(id, order));
 app.MapDelete("/orders/{id}", (long id, LoomMap<long, Order> orders) => orders.DeleteAsync(id));
 app.MapGet("/orders", (LoomMap<long, Order> orders, CancellationToken ct) =>
-    orders.All().ToDictionaryAsync(record => record.Key, record => record.Value, cancellationToken: ct)
+    orders.WithKeys().ToDictionaryAsync(record => record.Key, record => record.Value, ct)
 );
 app.Run();

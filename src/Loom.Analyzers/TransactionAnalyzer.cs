@@ -130,7 +130,7 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
         IMethodSymbol method = call.TargetMethod;
         bool isPlannedWrite =
             (method.Name == "UpdateAsync" && IsTransaction(method.ContainingType))
-            || (method.Name == "DeleteAsync" && NameOf(method.ContainingType) == "Loom.LoomQuery");
+            || (method.Name == "ExecuteDeleteAsync" && NameOf(method.ContainingType) == "Loom.LoomQuery");
         bool runsDelegate = IsTask(call.Type) && method.Parameters.Any(one => one.Type.TypeKind == TypeKind.Delegate);
         return !isPlannedWrite && (runsDelegate || TaskFlow.StartsTasks(call));
     }

@@ -89,6 +89,8 @@ public sealed class LoomClient : ILoomStore
 
     DroppedErrors ILoomStore.DroppedErrors => calls.Core.Settings.DroppedErrors;
 
+    SlowQueries ILoomStore.SlowQueries => calls.Core.SlowQueries;
+
     ILoomStore ILoomKeys.Unfenced => this;
 
     /// <summary>

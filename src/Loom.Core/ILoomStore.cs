@@ -76,6 +76,9 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// <summary>Takes the errors that code on this store does not pass on. It works on a closed store too.</summary>
     internal DroppedErrors DroppedErrors { get; }
 
+    /// <summary>Takes the queries that have read far more records than they have used. It works on a closed store too.</summary>
+    internal SlowQueries SlowQueries { get; }
+
     /// <summary>Streams the changes of a range of keys, with their values as bytes.</summary>
     /// <param name="range">The keys to watch, for example <c>KeyRange.Prefix("config/")</c>.</param>
     /// <param name="from">The first revision to deliver. By default the watch begins with the next change.</param>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using Loom.Core.Model;
 using Loom.Store.Access;
 using Loom.Store.Model;
@@ -79,7 +80,7 @@ public sealed partial class LoomStore
             return transaction.RangeNow(this, query);
         }
 
-        return Read(
+        RangeResult read = Read(
             query,
             static (access, auth, query) => access.RequireRead(auth, query.Source.KeysBehind(query.Range)),
             static (reads, query, token) =>
@@ -90,6 +91,14 @@ public sealed partial class LoomStore
             static result => result.Revision,
             cancellationToken
         );
+
+        // The range names the map, so a caller can report only on a map that it may read.
+        if (query.Scan?.Report is { } slow && MapKeys.PartOf(query.Range.Start.Span, out int length) == MapPart.Record)
+        {
+            Replica.SlowQueries.Note(Encoding.UTF8.GetString(query.Range.Start.Span[..length]), slow);
+        }
+
+        return read;
     }
 
     /// <inheritdoc/>

@@ -111,6 +111,9 @@ public sealed partial class LoomStore : ILoomReplica
 
     DroppedErrors ILoomStore.DroppedErrors => IsOpen ? Replica.DroppedErrors : new(NullLogger.Instance);
 
+    SlowQueries ILoomStore.SlowQueries =>
+        IsOpen ? Replica.SlowQueries : new(NullLogger.Instance, meter: null, TimeProvider.System);
+
     ILoomStore ILoomKeys.Unfenced => this;
 
     private CallerAccess Access => Volatile.Read(ref access) ?? throw NodeErrors.NotOpen();

@@ -50,6 +50,21 @@ public sealed partial class LoomTestStore : IAsyncDisposable
     }
 
     /// <summary>
+    /// Whether a query throws <see cref="InvalidOperationException"/> if the map lacks an index with which it would read
+    /// fewer records. The message has the <c>AddIndex</c> line. The number of records does not matter, so a test with three
+    /// records finds the query that would be slow with a million. The default is false.
+    /// </summary>
+    /// <remarks>
+    /// A query that no index can help still runs, such as a search for a word inside a text. So does <c>ExplainAsync</c>.
+    /// To allow a deliberate scan, set this to false around it.
+    /// </remarks>
+    public bool RequiresIndexes
+    {
+        get => ((ILoomStore)Store).SlowQueries.RequiresIndexes;
+        set => ((ILoomStore)Store).SlowQueries.RequiresIndexes = value;
+    }
+
+    /// <summary>
     /// Moves the clock forward. Timers fire and leases expire on the way, each at its own time. When this returns,
     /// every lease that is due has expired, and its keys are deleted. Live holders of locks, elections and jobs keep
     /// their leases.

@@ -10,7 +10,7 @@ public sealed class ShapeReport
 
     /// <summary>
     /// The indexes that production has with another definition, each as <c>MAP/INDEX</c>. They would be built again, and
-    /// the new servers' queries of them would wait for that.
+    /// the new servers' queries would run without them until then.
     /// </summary>
     public IReadOnlyList<string> ChangedIndexes { get; internal init; } = [];
 

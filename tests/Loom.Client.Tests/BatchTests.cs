@@ -216,15 +216,16 @@ internal sealed class BatchTests
     )
     {
         LoomMap<int, Note> notes = new(client, name);
-        LoomIndex<int, int, Note> byRank = notes.AddIndex("rank", note => note.Rank);
+        notes.AddIndex("rank", note => note.Rank);
         await notes.LoadAsync(Enumerable.Range(0, 3).Select(i => new Note(-i, new string('x', recordBytes))), note =>
             -note.Rank
         );
         requestsBefore = server.Calls;
 
-        LoomPage<int, Note>[] pages = await Task.WhenAll(Start(3, async _ => await byRank.All().ToPageAsync(limit)));
+        LoomQuery<int> byRank = notes.OrderBy(note => note.Rank).Select((key, _) => key);
+        Page<int>[] pages = await Task.WhenAll(Start(3, _ => byRank.ToPageAsync(limit)));
 
-        Assert.That(pages.Select(page => page.Items.Select(item => item.Key)), Is.All.EqualTo((int[])[2, 1, 0]));
+        Assert.That(pages.Select(page => page.Items), Is.All.EqualTo((int[])[2, 1, 0]));
         Assert.That(Requests, Is.EqualTo(requests));
     }
 

@@ -39,7 +39,7 @@ internal sealed class BurstTests
         TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/burst");
-        LoomIndex<int, int, int> byValue = map.AddIndex("value", value => value);
+        map.AddIndex("value", value => value);
         await map.PutAsync(-1, -1);
         TaskCompletionSource responds = new(TaskCreationOptions.RunContinuationsAsynchronously);
         server.Gate = responds.Task;
@@ -62,8 +62,8 @@ internal sealed class BurstTests
                             t.Delete(map, -1);
                         })
                     );
-                    calls.Add(client.CommitAsync(async t => await t.Query(byValue.EqualTo(7)).CountAsync()));
-                    calls.Add(byValue.All().ToPageAsync(10).AsTask());
+                    calls.Add(client.CommitAsync(async t => await t.Query(map).CountAsync(value => value == 7)));
+                    calls.Add(map.OrderBy(value => value).ToPageAsync(10));
                     calls.Add(client.PutAsync(name + "/brief", 1, TimeSpan.FromHours(1)));
                     calls.Add(FirstAsync(client.WatchAsync(name + "/watched"), 1));
                     calls.Add(client.PutAsync(name + "/watched", 1));
@@ -77,7 +77,7 @@ internal sealed class BurstTests
         }
 
         await Task.WhenAll(calls).WaitAsync(Wait.Timeout);
-        Assert.That(await byValue.EqualTo(1).CountAsync(), Is.EqualTo(201));
+        Assert.That(await map.Where(value => value == 1).ListThroughAsync("value"), Has.Count.EqualTo(201));
         Assert.That(await map.GetRecordAsync(-1), Is.Null);
     }
 
@@ -88,21 +88,21 @@ internal sealed class BurstTests
         TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/pages");
-        LoomIndex<int, int, int> backwards = map.AddIndex("backwards", value => value);
+        map.AddIndex("backwards", value => value);
         await map.PutAsync(0, 0);
         await Task.WhenAll(Enumerable.Range(1, 119).Select(key => map.PutAsync(key, -key)));
 
         int before = server.Calls;
-        LoomPage<int, int> first = await backwards.All().ToPageAsync(50);
-        LoomPage<int, int> second = await backwards.All().ToPageAsync(50, first.NextCursor);
+        LoomQuery<int> backwards = map.OrderBy(value => value).Select((key, _) => key);
+        Page<int> first = await backwards.ToPageAsync(50);
+        Page<int> second = await backwards.ToPageAsync(50, first.NextCursor);
         Assert.That(server.Calls - before, Is.EqualTo(2));
-        Assert.That(
-            first.Items.Concat(second.Items).Select(record => record.Key),
-            Is.EqualTo(Enumerable.Range(20, 100).Reverse())
-        );
+        Assert.That(first.Items.Concat(second.Items), Is.EqualTo(Enumerable.Range(20, 100).Reverse()));
+
+        Assert.That((await backwards.ExplainAsync()).IndexName, Is.EqualTo("backwards"));
 
         before = server.Calls;
-        Assert.That((await map.All().ToPageAsync(50)).Items, Has.Count.EqualTo(50));
+        Assert.That((await map.ToPageAsync(50)).Items, Has.Count.EqualTo(50));
         Assert.That(server.Calls - before, Is.EqualTo(1));
     }
 
@@ -112,16 +112,16 @@ internal sealed class BurstTests
         TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         LoomMap<int, int> map = client.Map<int, int>(name + "/lists");
-        LoomIndex<int, int, int> byFifty = map.AddIndex("fifty", value => value);
+        map.AddIndex("fifty", value => value);
         await client.CommitAsync(t => Enumerable.Range(0, 150).ToList().ForEach(key => t.Put(map, key, key / 50)));
 
         int before = server.Calls;
-        LoomPage<int, int> newest = await byFifty.All().Descending().ToPageAsync(20);
+        Page<LoomRecord<int, int>> newest = await map.OrderBy(value => value).Reverse().WithKeys().ToPageAsync(20);
         Assert.That(newest.Items.Select(record => record.Key), Is.EqualTo(Enumerable.Range(130, 20).Reverse()));
         Assert.That(server.Calls - before, Is.EqualTo(1));
 
         before = server.Calls;
-        Assert.That(await byFifty.EqualTo(1).ToListAsync(), Has.Count.EqualTo(50));
+        Assert.That(await map.Where(value => value == 1).ToListAsync(), Has.Count.EqualTo(50));
         Assert.That(server.Calls - before, Is.EqualTo(1));
     }
 
@@ -161,7 +161,7 @@ internal sealed class BurstTests
         await map.LoadAsync(Enumerable.Range(0, 3000), value => value);
 
         Assert.That(server.Calls - before, Is.AtMost(6));
-        Assert.That(await map.All().CountAsync(), Is.EqualTo(3000));
+        Assert.That(await map.CountAsync(), Is.EqualTo(3000));
     }
 
     [Test]

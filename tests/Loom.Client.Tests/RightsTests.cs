@@ -151,6 +151,17 @@ internal sealed class RightsTests
     }
 
     [Test]
+    public async Task A_user_queries_only_the_maps_of_its_roles()
+    {
+        await using LoomClient ann = As("ann");
+        await root.Map<int, int>("salaries").PutAsync(1, 100);
+        await root.Map<int, int>("ann/scores").PutAsync(1, 7);
+
+        Assert.That(await ann.Map<int, int>("ann/scores").SumAsync(), Is.EqualTo(7));
+        await RefusedAsync(LoomErrorCode.PermissionDenied, () => ann.Map<int, int>("salaries").SumAsync());
+    }
+
+    [Test]
     public async Task A_user_that_loses_its_role_gets_neither_a_kept_result_nor_further_events()
     {
         await AddUserAsync("bob");

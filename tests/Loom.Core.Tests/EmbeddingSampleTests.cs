@@ -48,11 +48,11 @@ internal sealed class EmbeddingSampleTests
         long visits = await store.IncrementAsync("visits");
 
         LoomMap<int, Item> items = store.Map<int, Item>("items"); // like a table
-        LoomIndex<string, int, Item> byName = items.AddIndex("name", item => item.Name, unique: true);
+        items.AddIndex("name", item => item.Name, unique: true);
         await items.InsertAsync(1, new Item("pear", Count: 3));
         await items.UpdateAsync(1, item => item! with { Count = item.Count + 1 });
-        LoomRecord<int, Item>? pear = await byName.EqualTo("pear").FirstOrDefaultAsync();
-        LoomPage<int, Item> page = await byName.All().Where(item => item.Count > 0).Descending().ToPageAsync(20);
+        Item? pear = await items.FirstOrDefaultAsync(item => item.Name == "pear");
+        Page<Item> page = await items.Where(item => item.Count > 0).OrderBy(item => item.Name).ToPageAsync(20);
         await store.CommitAsync(async t => t.Put(items, 2, (await t.GetAsync(items, 1))! with { Name = "plum" }));
 
         JobQueue mail = store.Jobs("mail"); // using Loom.Jobs;
@@ -62,7 +62,7 @@ internal sealed class EmbeddingSampleTests
         await using LockHandle held = await store.LockAsync("billing", TimeSpan.FromSeconds(5));
         // end
 
-        Assert.That((user, visits, pear!.Value.Count, held.IsHeld), Is.EqualTo(("ann", 1, 4, true)));
+        Assert.That((user, visits, pear!.Count, held.IsHeld), Is.EqualTo(("ann", 1, 4, true)));
         Assert.That((page.Items.Count, await items.GetAsync(2)), Is.EqualTo((1, new Item("plum", 4))));
     }
 

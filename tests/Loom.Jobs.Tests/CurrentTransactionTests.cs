@@ -168,7 +168,7 @@ internal sealed class CurrentTransactionTests
     private static Func<LoomTransaction, Task>[] CallsWith(ILoomStore store)
     {
         LoomMap<int, Sold> map = store.Map<int, Sold>("sold");
-        LoomIndex<int, int, Sold> index = map.AddIndex("count", sold => sold.Count);
+        map.AddIndex("count", sold => sold.Count);
         JobQueue queue = store.Jobs("q");
         Sold one = new(1);
         Action<LoomTransaction>[] writes =
@@ -187,8 +187,8 @@ internal sealed class CurrentTransactionTests
             t => t.UpdateAsync(map, 4, _ => one),
             t => t.GetAsync(map, 1).AsTask(),
             t => t.GetRecordAsync(map, 1).AsTask(),
-            t => t.Query(map.All()).CountAsync().AsTask(),
-            t => t.Query(index.EqualTo(7)).DeleteAsync(),
+            t => t.Query(map).CountAsync(),
+            t => t.Query(map).Where(sold => sold.Count == 7).ExecuteDeleteAsync(),
         ];
 
         static Func<LoomTransaction, Task> AsAsync(Action<LoomTransaction> write) =>

@@ -19,7 +19,7 @@ public sealed class ArchiveRevertTests
         await StartAsync(cluster);
         await using LoomClient client = Probes.ClientOf(cluster.Members);
         LoomMap<long, Order> orders = new(client, "orders");
-        LoomIndex<string, long, Order> byNumber = orders.AddIndex("number", order => order.Number, unique: true);
+        orders.AddIndex("number", order => order.Number, unique: true);
         await orders.LoadAsync(Enumerable.Range(0, count).Select(OrderOf), order => order.Id);
         string before = await QuietTimeAsync(client);
         await RunAsync(cluster, "del orders/ --prefix");
@@ -41,9 +41,9 @@ public sealed class ArchiveRevertTests
         CommandRun run = await RunAsync(cluster, WithKey(cluster, $"{revert} {advice}"));
         TestContext.Out.WriteLine($"{run.Output.Split('\n')[^2]} in {time.Elapsed.TotalSeconds:0.0} s");
 
-        List<Order> stored = await orders.All().Select(record => record.Value).ToListAsync();
+        List<Order> stored = await orders.ToListAsync();
         Assert.That(stored.SequenceEqual(Enumerable.Range(0, monday + 1).Select(OrderOf)));
-        Assert.That((await byNumber.EqualTo("n7").FirstOrDefaultAsync())?.Key, Is.EqualTo(7));
+        Assert.That(await orders.Where(order => order.Number == "n7").KeysThroughAsync("number"), Is.EqualTo([7]));
     }
 
     [Test]

@@ -35,10 +35,10 @@ internal sealed class SmallHeapTests
                 ),
             ErrorCode.IsThrown(LoomErrorCode.NoSpace).And.InnerException.Message.Contains("memory")
         );
-        long records = await map.All().CountAsync();
+        long records = await map.CountAsync();
         long keys = await CountAsync();
         await Assert.ThatAsync(
-            () => map.All().DeleteAsync(),
+            () => map.ExecuteDeleteAsync(),
             ErrorCode.IsThrown(LoomErrorCode.RequestTooExpensive).And.Message.Contains("DeleteInStepsAsync")
         );
 
@@ -52,7 +52,7 @@ internal sealed class SmallHeapTests
         }
 
         await emptying;
-        Assert.That(await map.All().CountAsync(), Is.Zero);
+        Assert.That(await map.CountAsync(), Is.Zero);
         await client.PutAsync("room", 1);
         TestContext.Out.WriteLine($"{records} records deleted in {time.Elapsed.TotalSeconds:0} s, with three kills");
 
@@ -89,7 +89,7 @@ internal sealed class SmallHeapTests
 
             try
             {
-                await map.All().DeleteInStepsAsync();
+                await map.DeleteInStepsAsync();
                 return true;
             }
             catch (LoomException error) when (!Refusals.AsksForLess(error.Code))

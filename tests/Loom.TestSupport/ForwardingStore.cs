@@ -42,6 +42,8 @@ public class ForwardingStore(ILoomReplica inner) : ILoomReplica
 
     DroppedErrors ILoomStore.DroppedErrors => inner.DroppedErrors;
 
+    SlowQueries ILoomStore.SlowQueries => inner.SlowQueries;
+
     public Task<Revision> PutAsync(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> value,

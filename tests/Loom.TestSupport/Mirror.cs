@@ -56,7 +56,7 @@ internal sealed class Mirror<TValue>
     /// <summary>Waits until a copy has ended, and the rows are those of the map.</summary>
     public async Task EqualsAsync(LoomMap<int, TValue> map)
     {
-        KeyValuePair<int, TValue>[] wanted = await map.All()
+        KeyValuePair<int, TValue>[] wanted = await map.WithKeys()
             .Select(one => KeyValuePair.Create(one.Key, one.Value))
             .ToArrayAsync();
         await Wait.UntilAsync(

@@ -6,10 +6,10 @@ namespace Loom.TestSupport;
 internal static class RawIndexes
 {
     /// <summary>The text of one element, in a record that is an array of strings.</summary>
-    public static IndexTerm Tag => new(TermKind.Read, new IndexTerm(TermKind.Element)) { Form = KeyForms.String };
+    public static Term Tag => new(TermKind.Read, new Term(TermKind.Element)) { Form = KeyForms.String };
 
     /// <summary>Returns the operation that defines an index with an entry for each element of such a record.</summary>
-    public static IndexOperation OfTags(string map, string name, IndexTerm? value = null)
+    public static IndexOperation OfTags(string map, string name, Term? value = null)
     {
         IndexDefinition index = new(name, KeyForms.String, IsUnique: false, new([value ?? Tag], new(TermKind.Record)));
         return IndexOperation.Define(new(map), index);

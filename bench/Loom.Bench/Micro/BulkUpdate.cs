@@ -46,8 +46,8 @@ internal static class BulkUpdate
                     .Select(id => models[id % 1000] with { Id = id, Balance = Account.OpeningBalance(id) }),
                 account => account.Id
             ),
-            "update" => await accounts.All().UpdateInStepsAsync(account => account.Post(1), name: "post", lines),
-            _ => await accounts.All().Where(account => account.Postings == 1).CountAsync(),
+            "update" => await accounts.UpdateInStepsAsync(account => account.Post(1), name: "post", lines),
+            _ => await accounts.Where(account => account.Postings == 1).CountAsync(),
         };
         lines.Report(count);
         return 0;

@@ -29,7 +29,7 @@ internal static class GrowingCosts
         {
             LoomMap<int, int> map = await FillAsync(store, size);
             double cost = await MedianCpuAsync(rounds: 301, () =>
-                store.CommitAsync(async t => t.Put("count", await map.All().CountAsync()))
+                store.CommitAsync(async t => t.Put("count", await map.CountAsync()))
             );
             Console.WriteLine($"a transaction that counts {size:N0} records: {cost:N0} µs of CPU");
         }
@@ -50,7 +50,7 @@ internal static class GrowingCosts
                     break;
                 }
             });
-            Console.WriteLine($"resuming a watch of {await map.All().CountAsync():N0} records: {cost:N0} µs of CPU");
+            Console.WriteLine($"resuming a watch of {await map.CountAsync():N0} records: {cost:N0} µs of CPU");
         }
     }
 

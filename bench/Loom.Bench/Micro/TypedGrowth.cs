@@ -65,8 +65,8 @@ internal sealed class TypedGrowth(LoomStore store)
         await CompareAsync(
             "a record, before and after its type got an optional field",
             20_000,
-            () => RepeatAsync(20, async _ => await old.All().ToPageAsync(1000)),
-            () => RepeatAsync(20, async _ => await wider.All().ToPageAsync(1000))
+            () => RepeatAsync(20, async _ => await old.ToPageAsync(1000)),
+            () => RepeatAsync(20, async _ => await wider.ToPageAsync(1000))
         );
     }
 
@@ -85,7 +85,7 @@ internal sealed class TypedGrowth(LoomStore store)
 
         async Task ChangeAsync(LoomTransaction t, long id)
         {
-            Item item = (await items.ByNumber.EqualTo(id).FirstOrDefaultAsync())!.Value;
+            Item item = await items.FirstAsync(one => one.Number == id);
             t.Put(items, id, item with { Status = item.Status == "open" ? "done" : "open" });
         }
     }
@@ -106,7 +106,7 @@ internal sealed class TypedGrowth(LoomStore store)
             store.CommitAsync(async t =>
             {
                 t.Put("sold", await t.GetAsync<int>("sold") + 1);
-                long number = counts ? await t.Query(orders.ByStatus.EqualTo("open")).CountAsync() : id;
+                long number = counts ? await t.Query(orders).CountAsync(order => order.Status == "open") : id;
                 t.Insert(orders, id, new Item(id, "open", number));
             });
     }
@@ -125,7 +125,7 @@ internal sealed class TypedGrowth(LoomStore store)
         Task InAsync(Items items) => RepeatAsync(5, id => store.CommitAsync(async t =>
                 {
                     t.Put(items, id, new Item(id, "open", ++lastId));
-                    t.Put("open", await items.ByStatus.EqualTo("open").CountAsync());
+                    t.Put("open", await items.CountAsync(item => item.Status == "open"));
                 }));
     }
 
@@ -158,12 +158,8 @@ internal sealed class TypedGrowth(LoomStore store)
         public Items(ILoomStore store, string name)
             : base(store, name)
         {
-            ByStatus = AddIndex("status", item => item.Status);
-            ByNumber = AddIndex("number", item => item.Number);
+            AddIndex("status", item => item.Status);
+            AddIndex("number", item => item.Number);
         }
-
-        public LoomIndex<string, long, Item> ByStatus { get; }
-
-        public LoomIndex<long, long, Item> ByNumber { get; }
     }
 }

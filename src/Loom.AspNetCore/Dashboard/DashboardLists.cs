@@ -1,10 +1,11 @@
 using System.Text.Json.Nodes;
+using Loom.Core.Model;
 using Loom.Raft;
 
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// Lists watches, leases, locks and events for the dashboard. Members answer these internal requests without checking a
+/// Lists watches, slow queries, leases, locks and events for the dashboard. Members answer these internal requests without checking a
 /// user, so this class checks the caller's right to see each row.
 /// </summary>
 internal sealed class DashboardLists(ILoomReplica store)
@@ -14,12 +15,26 @@ internal sealed class DashboardLists(ILoomReplica store)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns the watches of all members, as far as the caller may read their ranges.</summary>
-    public async Task<JsonObject> WatchesAsync(DashboardCall call)
+    public Task<JsonObject> WatchesAsync(DashboardCall call) =>
+        AskAllAsync("loom.page.watches", row => new KeyRange(Bytes(row["start"]), Bytes(row["end"])), Timeout, call);
+
+    /// <summary>Returns the slow queries that the members know, of the maps whose records the caller may read.</summary>
+    /// <remarks>The views of maps wait for this call, so a member that hangs gets little time.</remarks>
+    public Task<JsonObject> SlowQueriesAsync(DashboardCall call) =>
+        AskAllAsync("loom.page.slow-queries", row => new MapKeys(Bytes(row["map"])).Records, Timeout / 5, call);
+
+    /// <summary>Joins the rows of all members, and leaves out each whose keys the caller may not read.</summary>
+    private async Task<JsonObject> AskAllAsync(
+        string topic,
+        Func<JsonObject, KeyRange> keysOf,
+        TimeSpan timeout,
+        DashboardCall call
+    )
     {
         IReadOnlyList<MemberResponse> responses = await store.Cluster.Rpc.CallAllAsync(
-            "loom.page.watches",
+            topic,
             default,
-            Timeout,
+            timeout,
             call.Token
         );
         _ = await DashboardCall.IsRootAsync(call.Store, call.Token);
@@ -37,7 +52,7 @@ internal sealed class DashboardLists(ILoomReplica store)
             more |= (bool?)list["more"] == true;
             foreach (JsonObject row in RowsOf(list))
             {
-                if (await MayReadAsync(call, new KeyRange(Bytes(row["start"]), Bytes(row["end"]))))
+                if (await MayReadAsync(call, keysOf(row)))
                 {
                     row["member"] = response.Member.Name;
                     rows.Add(row);

@@ -78,8 +78,18 @@ internal sealed class DashboardMaps(ILoomReplica store)
             ["prefix"] = DashboardCall.Base64(map.Keys.Records.Start),
             ["records"] = map.Records,
             ["hasShape"] = !map.Shape.IsEmpty,
-            ["indexes"] = DashboardIndexes.Rows(map.Indexes),
+            ["indexes"] = DashboardCall.List(map.Indexes.Select(index => Row(index, map.Indexes))),
             ["subscriptions"] = DashboardCall.List(subscriptions[KeyText.Of(map.Keys.Name) + "/"].Select(Row)),
+        };
+
+    /// <summary>Describes an index. Those that share a name, as during a deployment, go by their ids.</summary>
+    private static JsonObject Row(StoredIndex index, IReadOnlyList<StoredIndex> all) =>
+        new()
+        {
+            ["name"] = all.Count(other => other.Name == index.Name) > 1 ? index.Id : index.Name,
+            ["state"] = MapState.StateOf(index),
+            ["holds"] = index.Definition.ToString(),
+            ["problem"] = index.Problem,
         };
 
     private static JsonObject Row(ShapeRow row) =>

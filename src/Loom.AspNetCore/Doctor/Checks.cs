@@ -462,7 +462,7 @@ internal static class Checks
     public static readonly Check IndexNotBuilt = Add(
         "index-not-built",
         "An index is not built",
-        "Queries of this index fail or wait, because some records may lack their entries. It is a note while the store builds the index. It is a warning if that build has stopped, or if the indexed value of a record is not known.",
+        "Queries do not use this index, because some records may lack their entries. They give the right results, but may read the whole map. It is a note while the store builds the index. It is a warning if that build has stopped, or if the indexed value of a record is not known.",
         "Read the problem, and correct what it names: loom map indexes MAP. The index then recovers by itself. If no application needs the index any more, run: loom map drop-index MAP INDEX."
     );
 

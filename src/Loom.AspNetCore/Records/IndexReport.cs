@@ -12,7 +12,7 @@ internal sealed record IndexReport
 
     public bool IsBuilt { get; set; }
 
-    /// <summary>True if the build has stopped, or if queries fail because of some records.</summary>
+    /// <summary>True if the build has stopped, or if queries cannot use the index because of some records.</summary>
     public bool HasProblem { get; set; }
 
     public bool HasDuplicates { get; set; }

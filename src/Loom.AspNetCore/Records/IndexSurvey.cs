@@ -9,6 +9,8 @@ internal static class IndexSurvey
     /// <summary>The max number of indexes in a report. Those that are only unused come last.</summary>
     private const int MaxIndexes = 500;
 
+    private const int MaxNamedRecords = 5;
+
     private static readonly TimeSpan UnusedAfter = TimeSpan.FromDays(7);
 
     public static async Task<List<IndexReport>> OfAsync(ILoomStore store, DateTimeOffset now, CancellationToken token)
@@ -28,6 +30,33 @@ internal static class IndexSurvey
             store.DroppedErrors.Note(error, "inspect the indexes");
             return [];
         }
+    }
+
+    /// <summary>Says for which records an index has no value and what to do, or returns null if it has one for all.</summary>
+    public static async Task<string?> DescribeUnknownAsync(
+        ILoomStore store,
+        MapKeys map,
+        StoredIndex index,
+        CancellationToken token
+    )
+    {
+        if (index.UnknownRecords == 0)
+        {
+            return null;
+        }
+
+        RangeQuery query = new(map.Unknown(index.Id))
+        {
+            Source = RangeSource.IndexAsIs,
+            KeysOnly = true,
+            Limit = MaxNamedRecords,
+        };
+        RangeResult first = await store.RangeAsync(query, ReadConsistency.Local, token);
+        string ids = string.Join(
+            " and ",
+            first.KeyValues.Select(entry => RecordKeyText.Show(index.Definition.Split(entry.Key).Id.Span))
+        );
+        return $"{index.UnknownRecords} records lack an indexed member whose default only the application knows, or cannot be indexed, such as {ids}. Give each a valid value for that member with loom map put, or delete it with loom map del";
     }
 
     private static bool HasFault(IndexReport index) => !index.IsBuilt || index.HasProblem || index.HasDuplicates;

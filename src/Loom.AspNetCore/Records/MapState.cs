@@ -25,7 +25,7 @@ internal sealed record MapState(
         {
             { IsBuilt: false, Problem: not null } => "build failed",
             { IsBuilt: false } => "not built",
-            { Problem: not null } or { UnknownRecords: > 0 } => "queries fail",
+            { Problem: not null } or { UnknownRecords: > 0 } => "not usable",
             _ => "built",
         };
         return index.Duplicates == 0 ? state : state + "; has duplicates";

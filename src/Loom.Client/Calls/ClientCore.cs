@@ -19,6 +19,7 @@ internal sealed class ClientCore : IAsyncDisposable
         Servers = new ServerChoice(settings);
         Runner = new CallRunner(settings, Servers);
         Writes = new SessionWrites(Runner);
+        SlowQueries = new SlowQueries(settings.Log, Meter, settings.TestTime ?? TimeProvider.System);
     }
 
     public ClientSettings Settings { get; }
@@ -34,6 +35,8 @@ internal sealed class ClientCore : IAsyncDisposable
     public SessionWrites Writes { get; }
 
     public Meter Meter { get; } = new(StoreTelemetry.Name);
+
+    public SlowQueries SlowQueries { get; }
 
     public ValueTask DisposeAsync()
     {

@@ -178,7 +178,8 @@ internal static class OperationReader
 
     private static RangeQuery ReadQuery(ref MessagePackReader reader)
     {
-        Expect(ref reader, 11, "range");
+        bool hasScan = reader.CreatePeekReader().ReadArrayHeader() == 12;
+        Expect(ref reader, hasScan ? 12 : 11, "range");
         int flags = ReadChoice(ref reader, 0, ((int)RangeSource.Shapes << 3) | 7, "flags");
         return new RangeQuery(ReadRange(ref reader))
         {
@@ -194,8 +195,13 @@ internal static class OperationReader
             MaxModRevision = new Revision(reader.ReadInt64()),
             MinCreateRevision = new Revision(reader.ReadInt64()),
             MaxCreateRevision = new Revision(reader.ReadInt64()),
+            Scan = hasScan ? ReadScan(ref reader) : null,
         };
     }
+
+    private static ScanRequest ReadScan(ref MessagePackReader reader) =>
+        ScanRequest.Read(ReadBytes(ref reader).Span)
+        ?? throw new CommandFormatException("The step of a query cannot be read.", isUnknownVersion: false);
 
     private static ConflictOperation ReadConflict(ref MessagePackReader reader)
     {

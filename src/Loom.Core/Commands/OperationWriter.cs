@@ -25,6 +25,7 @@ namespace Loom.Core.Commands;
 ///               An optional seventh field has its RangeSource.
 /// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]
 ///               flags: 1 keys only, 2 count only, 4 skips the count, and 8 times its RangeSource
+///               An optional twelfth field has a ScanRequest as JSON. Only a client's read has it, and never the log.
 /// </code>
 /// </remarks>
 internal static class OperationWriter
@@ -176,7 +177,7 @@ internal static class OperationWriter
 
     private static void Write(ref MessagePackWriter writer, RangeQuery query)
     {
-        writer.WriteArrayHeader(11);
+        writer.WriteArrayHeader(query.Scan is null ? 11 : 12);
         writer.Write(
             (query.KeysOnly ? 1 : 0) | (query.CountOnly ? 2 : 0) | (query.SkipsCount ? 4 : 0) | ((int)query.Source << 3)
         );
@@ -189,6 +190,10 @@ internal static class OperationWriter
         writer.Write(query.MaxModRevision.Number);
         writer.Write(query.MinCreateRevision.Number);
         writer.Write(query.MaxCreateRevision.Number);
+        if (query.Scan is { } scan)
+        {
+            writer.Write(scan.Write().AsSpan());
+        }
     }
 
     private static void Write(ref MessagePackWriter writer, IndexOperation change)

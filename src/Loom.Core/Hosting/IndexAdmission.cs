@@ -144,7 +144,7 @@ internal sealed class IndexAdmission(ILoomStore store, MapIndexes map)
         return [.. first.KeyValues, .. last.KeyValues];
     }
 
-    /// <summary>Describes the first record that the application can read, but that would fail the index's queries.</summary>
+    /// <summary>Describes the first record that the application can read, but that would keep queries from using the index.</summary>
     private string? FirstMisfit(IndexLayout own, KeyValue[] records)
     {
         foreach (KeyValue record in records)

@@ -89,13 +89,7 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
         StoredIndex[] stored = await definitions.ReadAsync(ct).ConfigureAwait(false);
         foreach (IndexLayout own in map.All)
         {
-            // After a rollback to KeepWritingVersion, there may again be records in which only the upgrade finds the value.
-            bool dependsOnUpgrade = map.Version > 1 && map.Shape.MembersOfUpgrades().Any(own.Reads);
-            if (
-                dependsOnUpgrade
-                || own.In(stored) is not { Problem: null } known
-                || known.VerifiedVersion != map.Version
-            )
+            if (!IndexTrust.IsVerifiedBy(own.In(stored), map, own))
             {
                 // Code that changes a value mostly does so in each record. So one page comes before a new index is defined.
                 verifiers[own] = new(store, map, own);
@@ -146,7 +140,7 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
         return true;
     }
 
-    /// <summary>Logs the error that each query of the index gets. It needs no note, because the catalog counts such records.</summary>
+    /// <summary>Logs why queries pass the index over. It needs no note, because the catalog counts such records.</summary>
     private async Task LogUnknownValueAsync(IndexLayout own, CancellationToken ct)
     {
         try
@@ -157,7 +151,7 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
         {
             log?.LogError(
                 StoreEvents.IndexNotBuilt,
-                "Each query of the index {Index} of the map {Map} fails: {Message}",
+                "No query can use the index {Index} of the map {Map}: {Message}",
                 own.Name,
                 map.Name,
                 error.Text

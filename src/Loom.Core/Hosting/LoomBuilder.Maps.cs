@@ -13,8 +13,8 @@ public sealed partial class LoomBuilder
 {
     /// <summary>
     /// Declares a map with its indexes, as a singleton that you can inject. Loom then builds each new or changed index,
-    /// once in the fleet and while the application serves. Queries of that index wait for the build, for 30 seconds by
-    /// default.
+    /// once in the fleet and while the application serves. Until the build has ended, queries give the same results
+    /// without that index.
     /// </summary>
     /// <remarks>
     /// <para>Servers of two versions may run side by side, and each has right results from its own indexes. An index

@@ -16,14 +16,20 @@ internal static class IndexChecks
         "a change of the catalog needs a transaction of its own, a map whose name has up to 1,024 bytes, and a definition of up to 64 KiB or a shape of up to 512 KiB"
     );
 
+    private static readonly RequestError NoScan = new(
+        LoomErrorCode.InvalidRequest,
+        "a step of a query must be complete, stay inside one map or one index, and be no part of a transaction"
+    );
+
     public static RequestError? Check(RangeQuery query) =>
-        query.Source == RangeSource.Keys
+        query.Scan is not null && !IsValidScan(query) ? NoScan
+        : query.Source == RangeSource.Keys
         || (
             query is { SortTarget: SortTarget.Key, IsFiltered: false, Range.IsSingle: false }
             && (query.Source is RangeSource.Catalog or RangeSource.Shapes || MapKeys.IndexOf(query.Range) is not null)
         )
             ? null
-            : NoRead;
+        : NoRead;
 
     public static RequestError? Check(Compare compare) =>
         compare.Source == RangeSource.Keys
@@ -64,6 +70,22 @@ internal static class IndexChecks
         }
 
         return ids.IsAtEnd && MapKeys.PartOf(put.Key.Span, out _) == MapPart.Record;
+    }
+
+    /// <summary>Returns the fault of a read inside a transaction, which must not be the step of a query.</summary>
+    public static RequestError? CheckInside(RangeQuery query) => query.Scan is null ? null : NoScan;
+
+    private static bool IsValidScan(RangeQuery query)
+    {
+        MapPart part = MapKeys.PartOf(query.Range.Start.Span, out int nameLength);
+        bool isInMap =
+            query.Source == RangeSource.Index
+            || (
+                query.Source == RangeSource.Keys
+                && part == MapPart.Record
+                && new MapKeys(query.Range.Start[..nameLength]).Records.Covers(query.Range)
+            );
+        return isInMap && !query.Range.IsSingle && query.Scan!.IsValidWithin(query.Range);
     }
 
     private static bool IsValid(IndexOperation change, IndexOperation first)

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -85,8 +84,7 @@ internal sealed record IndexDefinition(
         try
         {
             misfit = null;
-            using JsonDocument json = SelectorRun.Parse(stored);
-            return new SelectorRun(Encoding.UTF8.GetString(id), json.RootElement).ValuesOf(Selector);
+            return SelectorRun.On(id.ToArray(), stored).ValuesOf(Selector);
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {

@@ -13,8 +13,7 @@ internal static class KeyPart
     public const char Separator = '\0';
 
     /// <summary>
-    /// The text of a null in an index. No escaped string equals it. It sorts before all values except the empty string,
-    /// which has no bytes.
+    /// The text of a null in an index. It sorts before all values, because an index writes text as <see cref="TextOrder"/> does.
     /// </summary>
     public const string Null = "\u0001";
 

@@ -36,7 +36,7 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 {
     /// <summary>
     /// The indexed value of a record that lacks a member whose default is not known, or that a build cannot read. It is
-    /// no text, so no other value equals it. Queries fail while an index has it, because the record may belong anywhere.
+    /// no text, so no other value equals it. Queries pass over an index while it has this, because the record may belong anywhere.
     /// </summary>
     public static ReadOnlyMemory<byte> UnknownValue { get; } = new byte[] { 0xFF };
 
@@ -175,7 +175,7 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     }
 
     /// <summary>
-    /// Returns whether an indexed value is unknown, or a tuple with a null in it. As in SQL, such values never collide
+    /// Returns whether an indexed value is unknown, null, or a tuple with a null in it. As in SQL, such values never collide
     /// in a unique index.
     /// </summary>
     public static bool HasNull(ReadOnlySpan<byte> value)

@@ -154,7 +154,7 @@ internal static class OperationChecks
             {
                 PutOperation put => Check(put),
                 DeleteOperation delete => Check(delete),
-                RangeOperation range => Check(range.Query),
+                RangeOperation range => IndexChecks.CheckInside(range.Query) ?? Check(range.Query),
                 NestedOperation nested => CheckOperations(nested.Transaction, nesting - 1, ref room),
                 ConflictOperation or IndexOperation => null,
                 _ => throw new ArgumentOutOfRangeException(nameof(operations)),

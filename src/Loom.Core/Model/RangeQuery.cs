@@ -61,6 +61,9 @@ public sealed record RangeQuery
     /// <summary>What the range selects. By default, that is keys.</summary>
     internal RangeSource Source { get; init; }
 
+    /// <summary>The step of a query that the store runs on the records of the range, or null to return them as they are.</summary>
+    internal ScanRequest? Scan { get; init; }
+
     /// <summary>Whether the store must look beyond the limit, to count the keys that it does not return.</summary>
     internal bool CountsRest => Limit > 0 && !SkipsCount && !CountOnly && !Range.IsSingle;
 

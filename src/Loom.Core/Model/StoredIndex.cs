@@ -38,7 +38,7 @@ internal sealed record StoredIndex(string Id, IndexDefinition Definition)
     /// <summary>In a unique index, how many records repeat the value of another.</summary>
     public long Duplicates { get; init; }
 
-    /// <summary>The number of records with <see cref="MapKeys.UnknownValue"/>. Queries fail while there is one.</summary>
+    /// <summary>The number of records with <see cref="MapKeys.UnknownValue"/>. No query uses the index while there is one.</summary>
     public long UnknownRecords { get; init; }
 
     /// <summary>Returns the read for the indexes of all maps whose records lie in a range.</summary>

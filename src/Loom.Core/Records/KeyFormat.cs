@@ -60,8 +60,6 @@ internal sealed class KeyFormat
     /// </summary>
     public string Forms => string.Join(", ", parts.Select(part => part.Form));
 
-    public bool BeginsWithText => parts[0].Form == KeyForms.String;
-
     public static bool IsTuple(Type type) =>
         type.IsValueType && type.IsGenericType && typeof(ITuple).IsAssignableFrom(type);
 
@@ -69,22 +67,10 @@ internal sealed class KeyFormat
     {
         if (key is null)
         {
-            throw new ArgumentNullException(
-                nameof(key),
-                "A key cannot be null, and an index has no entries for null. To find such records, index whether the value is missing, as in: loan => loan.Returned == null."
-            );
+            throw new ArgumentNullException(nameof(key), "A key cannot be null.");
         }
 
         return isTuple ? WriteTuple((ITuple)key) : parts[0].Write(key);
-    }
-
-    /// <summary>Encodes the leading parts of a tuple, which select all tuples that start with them.</summary>
-    public string WriteFirst(object?[] first)
-    {
-        ArgumentNullException.ThrowIfNull(first);
-        return first.Length > 0 && first.Length <= parts.Length
-            ? string.Join(Separator, first.Select((part, i) => parts[i].Write(part)))
-            : throw new ArgumentException($"Give from 1 to {parts.Length} parts of the key.", nameof(first));
     }
 
     /// <summary>Decodes a key from its text.</summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using Loom.Core.Records;
 
@@ -8,31 +7,31 @@ namespace Loom;
 public partial class LoomMap<TKey, TValue>
 {
     /// <summary>
-    /// Declares a secondary index, by which you can find and order records. Add all of them before the first write of
+    /// Declares an index, which makes queries faster that filter or sort by its value. Add all of them before the first write of
     /// this object, and 16 at most. A map that is registered with <c>AddMap</c> builds a new or changed index by
-    /// itself. For any other map that has records already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/>
+    /// itself. For any other map that has records already, call <see cref="LoomIndex.RebuildAsync"/>
     /// once.
     /// </summary>
     /// <remarks>
     /// The lambdas never run. Loom translates them, and computes the values from each record's JSON, so that all
-    /// servers agree. They may use stored members, constants, comparisons, <c>ToLowerInvariant</c>,
-    /// <c>ToUpperInvariant</c>, <c>Trim</c> and lengths. Null passes through, so write <c>!.</c> in place of <c>?.</c>.
+    /// servers agree. They may use what a query may, but no captured variables. A query uses the index if it has the same
+    /// expression. Null passes through, so write <c>!.</c> in place of <c>?.</c>.
     /// </remarks>
     /// <example>
     /// <code>
     /// LoomMap&lt;long, string&gt; emails = store.Map&lt;long, string&gt;("emails");
-    /// LoomIndex&lt;string, long, string&gt; byEmail = emails.AddIndex("email", email => email.ToLowerInvariant(), unique: true);
-    /// LoomRecord&lt;long, string&gt;? ann = await byEmail.EqualTo("ann@example.com").FirstOrDefaultAsync();
+    /// emails.AddIndex("email", email => email.ToLowerInvariant(), unique: true);
+    /// bool isTaken = await emails.AnyAsync(email => email.ToLowerInvariant() == "ann@example.com");
     /// </code>
     /// </example>
     /// <param name="name">The name of the index, without a slash.</param>
-    /// <param name="select">The indexed value. Null leaves the record out.</param>
+    /// <param name="select">The indexed value, which may be null.</param>
     /// <param name="unique">Whether a write that gives two records the same value throws
-    /// <see cref="UniqueViolationException"/>. As in SQL, a tuple with a null in it collides with nothing.</param>
-    /// <param name="where">Which records are in the index. By default, all are.</param>
+    /// <see cref="UniqueViolationException"/>. As in SQL, a value with a null in it collides with nothing.</param>
+    /// <param name="where">Which records are in the index. By default, all are. Only a query with that condition can use it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException">A lambda cannot be computed from the stored JSON.</exception>
-    public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(
+    public LoomIndex AddIndex<TBy>(
         string name,
         Expression<Func<TValue, TBy?>> select,
         bool unique = false,
@@ -40,7 +39,7 @@ public partial class LoomMap<TKey, TValue>
     )
     {
         ArgumentNullException.ThrowIfNull(select);
-        return Add<TBy>(name, list: null, [select], unique, where);
+        return Add(name, [typeof(TBy)], list: null, [select], unique, where);
     }
 
     /// <summary>
@@ -48,13 +47,13 @@ public partial class LoomMap<TKey, TValue>
     /// For several parts, return <c>ValueTuple.Create(key.Tenant, user.Email)</c>.
     /// </summary>
     /// <param name="name">The name of the index, without a slash.</param>
-    /// <param name="select">The indexed value. Null leaves the record out.</param>
+    /// <param name="select">The indexed value, which may be null.</param>
     /// <param name="unique">Whether a write that gives two records the same value throws
-    /// <see cref="UniqueViolationException"/>. As in SQL, a tuple with a null in it collides with nothing.</param>
-    /// <param name="where">Which records are in the index. By default, all are.</param>
+    /// <see cref="UniqueViolationException"/>. As in SQL, a value with a null in it collides with nothing.</param>
+    /// <param name="where">Which records are in the index. By default, all are. Only a query with that condition can use it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException">A lambda cannot be computed from the stored JSON.</exception>
-    public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(
+    public LoomIndex AddIndex<TBy>(
         string name,
         Expression<Func<TKey, TValue, TBy?>> select,
         bool unique = false,
@@ -62,7 +61,7 @@ public partial class LoomMap<TKey, TValue>
     )
     {
         ArgumentNullException.ThrowIfNull(select);
-        return Add<TBy>(name, list: null, [select], unique, where);
+        return Add(name, [typeof(TBy)], list: null, [select], unique, where);
     }
 
     /// <summary>Declares a composite index of two parts, such as the customer and the date of an order.</summary>
@@ -70,11 +69,11 @@ public partial class LoomMap<TKey, TValue>
     /// <param name="first">The part by which the index is sorted first.</param>
     /// <param name="second">The part that sorts records with the same first part.</param>
     /// <param name="unique">Whether a write that gives two records the same value throws
-    /// <see cref="UniqueViolationException"/>. As in SQL, a tuple with a null in it collides with nothing.</param>
-    /// <param name="where">Which records are in the index. By default, all are.</param>
+    /// <see cref="UniqueViolationException"/>. As in SQL, a value with a null in it collides with nothing.</param>
+    /// <param name="where">Which records are in the index. By default, all are. Only a query with that condition can use it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException">A lambda cannot be computed from the stored JSON.</exception>
-    public LoomIndex<(T1, T2), TKey, TValue> AddIndex<T1, T2>(
+    public LoomIndex AddIndex<T1, T2>(
         string name,
         Expression<Func<TValue, T1>> first,
         Expression<Func<TValue, T2>> second,
@@ -84,7 +83,7 @@ public partial class LoomMap<TKey, TValue>
     {
         ArgumentNullException.ThrowIfNull(first);
         ArgumentNullException.ThrowIfNull(second);
-        return Add<(T1, T2)>(name, list: null, [first, second], unique, where);
+        return Add(name, [typeof(T1), typeof(T2)], list: null, [first, second], unique, where);
     }
 
     /// <summary>
@@ -95,11 +94,11 @@ public partial class LoomMap<TKey, TValue>
     /// <param name="second">The part that sorts records with the same first part.</param>
     /// <param name="third">The part that sorts records with the same first two parts.</param>
     /// <param name="unique">Whether a write that gives two records the same value throws
-    /// <see cref="UniqueViolationException"/>. As in SQL, a tuple with a null in it collides with nothing.</param>
-    /// <param name="where">Which records are in the index. By default, all are.</param>
+    /// <see cref="UniqueViolationException"/>. As in SQL, a value with a null in it collides with nothing.</param>
+    /// <param name="where">Which records are in the index. By default, all are. Only a query with that condition can use it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException">A lambda cannot be computed from the stored JSON.</exception>
-    public LoomIndex<(T1, T2, T3), TKey, TValue> AddIndex<T1, T2, T3>(
+    public LoomIndex AddIndex<T1, T2, T3>(
         string name,
         Expression<Func<TValue, T1>> first,
         Expression<Func<TValue, T2>> second,
@@ -111,22 +110,22 @@ public partial class LoomMap<TKey, TValue>
         ArgumentNullException.ThrowIfNull(first);
         ArgumentNullException.ThrowIfNull(second);
         ArgumentNullException.ThrowIfNull(third);
-        return Add<(T1, T2, T3)>(name, list: null, [first, second, third], unique, where);
+        return Add(name, [typeof(T1), typeof(T2), typeof(T3)], list: null, [first, second, third], unique, where);
     }
 
     /// <summary>
-    /// Declares an index with several values for a record, such as its tags. A query gives a record once for each of
-    /// its values in the range. The values of one record may have 60,000 bytes in all its indexes together.
+    /// Declares an index with several values for a record, such as its tags. It serves queries that call <c>Contains</c> or
+    /// <c>Any</c> on that list. The values of one record may have 60,000 bytes in all its indexes together.
     /// </summary>
     /// <param name="name">The name of the index, without a slash.</param>
-    /// <param name="select">A stored list, on which you may call <c>Where</c> and <c>Select</c>. Nulls and
-    /// repetitions are left out.</param>
+    /// <param name="select">A stored list, or the keys or values of a dictionary, on which you may call <c>Where</c> and
+    /// <c>Select</c>. Repetitions are left out.</param>
     /// <param name="unique">Whether a write that gives two records the same value throws
-    /// <see cref="UniqueViolationException"/>. As in SQL, a tuple with a null in it collides with nothing.</param>
-    /// <param name="where">Which records are in the index. By default, all are.</param>
+    /// <see cref="UniqueViolationException"/>. As in SQL, a value with a null in it collides with nothing.</param>
+    /// <param name="where">Which records are in the index. By default, all are. Only a query with that condition can use it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException">A lambda cannot be computed from the stored JSON.</exception>
-    public LoomIndex<TBy, TKey, TValue> AddListIndex<TBy>(
+    public LoomIndex AddListIndex<TBy>(
         string name,
         Expression<Func<TValue, IEnumerable<TBy?>?>> select,
         bool unique = false,
@@ -134,7 +133,7 @@ public partial class LoomMap<TKey, TValue>
     )
     {
         ArgumentNullException.ThrowIfNull(select);
-        return Add<TBy>(name, select, [], unique, where);
+        return Add(name, [typeof(TBy)], select, [], unique, where);
     }
 
     /// <summary>
@@ -144,11 +143,11 @@ public partial class LoomMap<TKey, TValue>
     /// <param name="first">A stored list, on which you may call <c>Where</c> and <c>Select</c>.</param>
     /// <param name="second">The part that sorts records with the same first part.</param>
     /// <param name="unique">Whether a write that gives two records the same value throws
-    /// <see cref="UniqueViolationException"/>. As in SQL, a tuple with a null in it collides with nothing.</param>
-    /// <param name="where">Which records are in the index. By default, all are.</param>
+    /// <see cref="UniqueViolationException"/>. As in SQL, a value with a null in it collides with nothing.</param>
+    /// <param name="where">Which records are in the index. By default, all are. Only a query with that condition can use it.</param>
     /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
     /// <exception cref="NotSupportedException">A lambda cannot be computed from the stored JSON.</exception>
-    public LoomIndex<(T1, T2), TKey, TValue> AddListIndex<T1, T2>(
+    public LoomIndex AddListIndex<T1, T2>(
         string name,
         Expression<Func<TValue, IEnumerable<T1>?>> first,
         Expression<Func<TValue, T2>> second,
@@ -158,14 +157,32 @@ public partial class LoomMap<TKey, TValue>
     {
         ArgumentNullException.ThrowIfNull(first);
         ArgumentNullException.ThrowIfNull(second);
-        return Add<(T1, T2)>(name, first, [second], unique, where);
+        return Add(name, [typeof(T1), typeof(T2)], first, [second], unique, where);
     }
 
-    // An expression finds the operators of decimal by their names, which a native program would otherwise lack
-    // (findings/native-expression-decimal.sh).
-    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicMethods, typeof(decimal))]
-    private LoomIndex<TBy, TKey, TValue> Add<TBy>(
+    /// <summary>Declares a composite index with an entry for each element of a list, whose second part also gets the key.</summary>
+    /// <param name="name">The name of the index, without a slash.</param>
+    /// <param name="first">A stored list, on which you may call <c>Where</c> and <c>Select</c>.</param>
+    /// <param name="second">The part that sorts records with the same first part.</param>
+    /// <param name="unique">Whether a write that gives two records the same value throws
+    /// <see cref="UniqueViolationException"/>.</param>
+    /// <param name="where">Which records are in the index. By default, all are.</param>
+    public LoomIndex AddListIndex<T1, T2>(
         string name,
+        Expression<Func<TValue, IEnumerable<T1>?>> first,
+        Expression<Func<TKey, TValue, T2>> second,
+        bool unique = false,
+        Expression<Func<TValue, bool>>? where = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(first);
+        ArgumentNullException.ThrowIfNull(second);
+        return Add(name, [typeof(T1), typeof(T2)], first, [second], unique, where);
+    }
+
+    private LoomIndex Add(
+        string name,
+        Type[] types,
         LambdaExpression? list,
         LambdaExpression[] parts,
         bool unique,
@@ -173,8 +190,6 @@ public partial class LoomMap<TKey, TValue>
     )
     {
         MapIndexes.CheckName(name);
-        KeyFormat format = new(typeof(TBy), isIndexed: true);
-        IndexLayout index = Layout.AddIndex(name, format, unique, list, parts, where);
-        return new LoomIndex<TBy, TKey, TValue>(Source with { Index = index }, format);
+        return new(writer, Layout.Indexes, Layout.AddIndex(name, types, unique, list, parts, where));
     }
 }

@@ -5,7 +5,8 @@ using Loom.Core.Records;
 namespace Loom;
 
 /// <summary>
-/// Typed records in the order of their keys, with indexes, like a table. Derive a class that adds the indexes in its
+/// Typed records in the order of their keys, with indexes, like a table. A map is also the query of all its records.
+/// Derive a class that adds the indexes in its
 /// constructor, and register it with <see cref="LoomBuilder.AddMap{TMap}"/>. Making a map costs no call to the cluster,
 /// and it needs no disposing. Safe from any thread.
 /// </summary>
@@ -25,7 +26,7 @@ namespace Loom;
 public partial class LoomMap<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey,
     TValue
-> : LoomOrderedSet<TKey, TKey, TValue>, ILoomMap
+> : LoomQuery<TKey, TValue>, ILoomMap
     where TKey : notnull
 {
     private const int KeysInRequest = 1000;
@@ -48,8 +49,9 @@ public partial class LoomMap<
         : this(Writer.Of(store), Describe(name, serializer, options ?? new LoomMapOptions())) { }
 
     private LoomMap(Writer writer, MapLayout<TKey, TValue> layout)
-        : base(new Selection<TKey, TValue>(writer, layout, null), layout.Keys)
+        : base(new QueryModel(new(writer, layout), layout.Parameters.Value))
     {
+        Layout = layout;
         this.writer = writer;
         writes = new MapWriter<TKey, TValue>(layout, writer);
     }
@@ -57,7 +59,7 @@ public partial class LoomMap<
     /// <inheritdoc/>
     public string Name => Layout.Name;
 
-    internal MapLayout<TKey, TValue> Layout => Source.Map;
+    internal MapLayout<TKey, TValue> Layout { get; }
 
     internal ILoomStore Store => writer.Store;
 
@@ -66,6 +68,19 @@ public partial class LoomMap<
     MapIndexes ILoomMap.Indexes => Layout.Indexes;
 
     ILoomStore ILoomMap.Store => Store;
+
+    /// <summary>
+    /// Returns the query of all records, to which code can add one condition after another. It is this map as a query, as
+    /// <c>AsQueryable</c> is in EF Core.
+    /// </summary>
+    /// <example>
+    /// <code>
+    /// LoomMap&lt;long, string&gt; names = store.Map&lt;long, string&gt;("names");
+    /// var query = names.All();
+    /// query = query.Where(name => name.StartsWith("A"));
+    /// </code>
+    /// </example>
+    public LoomQuery<TKey, TValue> All() => this;
 
     /// <summary>
     /// Returns the same map with the same indexes, but with fenced writes. Once the lock is lost, they throw
@@ -88,7 +103,7 @@ public partial class LoomMap<
     public TValue? Get(TKey key)
     {
         string id = Layout.IdOf(key);
-        Reader reader = Source.Reader.Pinned();
+        Reader reader = Model.Source.Reader.Pinned();
         return reader.ValueOf(Layout, id, GetNow(reader, id));
     }
 
@@ -98,7 +113,7 @@ public partial class LoomMap<
     public LoomRecord<TKey, TValue>? GetRecord(TKey key)
     {
         string id = Layout.IdOf(key);
-        Reader reader = Source.Reader.Pinned();
+        Reader reader = Model.Source.Reader.Pinned();
         return RecordOf(reader, key, id, GetNow(reader, id));
     }
 
@@ -118,7 +133,7 @@ public partial class LoomMap<
         bool exists = await PlainRecords
             .ExistsAsync(Store, Layout.KeyOf(Layout.IdOf(key)), cancellationToken)
             .ConfigureAwait(false);
-        await Source.Reader.CheckShapeAsync(Layout.Shape, exists, cancellationToken).ConfigureAwait(false);
+        await Model.Source.Reader.CheckShapeAsync(Layout.Shape, exists, cancellationToken).ConfigureAwait(false);
         return exists;
     }
 
@@ -131,7 +146,7 @@ public partial class LoomMap<
     )
     {
         string id = Layout.IdOf(key);
-        Reader reader = Source.Reader.Pinned();
+        Reader reader = Model.Source.Reader.Pinned();
         KeyValue? pair = await reader
             .GetAsync(Layout.KeyOf(id), ReadConsistency.Linearizable, cancellationToken)
             .ConfigureAwait(false);
@@ -149,7 +164,7 @@ public partial class LoomMap<
     )
     {
         string id = Layout.IdOf(key);
-        Reader reader = Source.Reader.Pinned();
+        Reader reader = Model.Source.Reader.Pinned();
         KeyValue? pair = await reader.GetAsync(Layout.KeyOf(id), consistency, cancellationToken).ConfigureAwait(false);
         await reader.CheckShapeAsync(Layout.Shape, pair is not null, cancellationToken).ConfigureAwait(false);
         return reader.ValueOf(Layout, id, pair);
@@ -173,7 +188,7 @@ public partial class LoomMap<
     )
     {
         ArgumentNullException.ThrowIfNull(keys);
-        Reader reader = Source.Reader.Pinned();
+        Reader reader = Model.Source.Reader.Pinned();
         ReadConsistency consistency = ReadConsistency.Linearizable with { Scope = [Layout.Indexes.Keys.Records] };
         Revision at = default;
         Dictionary<TKey, TValue> found = [];

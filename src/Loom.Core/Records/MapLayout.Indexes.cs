@@ -1,6 +1,5 @@
 using System.Linq.Expressions;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using Loom.Core.Model;
 using Loom.Core.Values;
 
@@ -12,37 +11,44 @@ internal sealed partial class MapLayout<TKey, TValue>
     /// <summary>The size up to which a record stays below <see cref="IndexValues.MaxBytes"/> even if 16 indexes hold all of it.</summary>
     private const int SmallRecordBytes = 2048;
 
-    /// <summary>Translates the lambdas of an index (<see cref="SelectorTranslator.Translate"/>), and adds it to the map.</summary>
+    /// <summary>Translates the lambdas of an index (<see cref="TermTranslator.TranslateIndex"/>), and adds it to the map.</summary>
     /// <exception cref="NotSupportedException">Its values cannot be computed from the stored records.</exception>
     public IndexLayout AddIndex(
         string name,
-        KeyFormat values,
+        Type[] types,
         bool isUnique,
         LambdaExpression? list,
         LambdaExpression[] parts,
         LambdaExpression? where
     )
     {
-        if (
-            format.Serializer is not JsonValues<TValue> json
-            || (json.Contract.Options.ReferenceHandler is { } references && references != ReferenceHandler.IgnoreCycles)
-        )
+        if (Parameters.Contract is null)
         {
             throw IndexErrors.NotJson(Indexes, name);
         }
 
-        SelectorTranslator translator = new(typeof(TKey), json.Contract);
+        string[] forms = [.. types.SelectMany(type => new KeyFormat(type, isIndexed: true).Forms.Split(", "))];
+        TermTranslator translator = new(Parameters, isForIndex: true);
         IndexSelector selector;
         try
         {
-            selector = translator.Translate(list, parts, where);
+            selector = translator.TranslateIndex(
+                list is null ? null : Parameters.BodyOf(list),
+                parts.Select(Parameters.BodyOf),
+                where is null ? null : Parameters.BodyOf(where)
+            );
         }
         catch (NotSupportedException reason)
         {
             throw IndexErrors.CannotCompute(Indexes, name, reason);
         }
 
-        IndexLayout index = new(new(name, values.Forms, isUnique, selector), translator.Checks, ValuesOfStored);
+        // An enum may be indexed by its stored name (EnumNames).
+        string type = string.Join(
+            ", ",
+            forms.Zip(selector.Parts, (form, part) => part.Kind == TermKind.EnumName ? "name" : form)
+        );
+        IndexLayout index = new(new(name, type, isUnique, selector), translator.Checks, ValuesOfStored);
         Indexes.Add(index);
         return index;
     }
@@ -69,18 +75,17 @@ internal sealed partial class MapLayout<TKey, TValue>
             return [];
         }
 
-        using JsonDocument json = SelectorRun.Parse(bytes);
         IndexValues[] indexed = new IndexValues[indexes.Count];
         for (int i = 0; i < indexed.Length; i++)
         {
-            indexed[i] = Evaluate(indexes[i], id, json.RootElement);
+            indexed[i] = Evaluate(indexes[i], id, bytes);
         }
 
         RequireSmall(id, indexed);
         return indexed;
     }
 
-    private IndexValues Evaluate(IndexLayout index, string id, JsonElement json)
+    private IndexValues Evaluate(IndexLayout index, string id, ReadOnlyMemory<byte> json)
     {
         try
         {
@@ -106,8 +111,7 @@ internal sealed partial class MapLayout<TKey, TValue>
         IndexValues read;
         try
         {
-            using JsonDocument json = TrySerialize(value) ?? SelectorRun.Parse(record.Value);
-            read = Evaluate(index, id, json.RootElement);
+            read = Evaluate(index, id, TrySerialize(value) is { } json ? json : record.Value);
         }
         catch (Exception reason) when (reason is not OutOfMemoryException)
         {
@@ -124,11 +128,11 @@ internal sealed partial class MapLayout<TKey, TValue>
     /// Returns the JSON of a value that was read, or null if it cannot be written, as when a computed property throws.
     /// That says nothing about an index, and must not take one out of service.
     /// </summary>
-    private JsonDocument? TrySerialize(TValue value)
+    private byte[]? TrySerialize(TValue value)
     {
         try
         {
-            return JsonSerializer.SerializeToDocument(value, ((JsonValues<TValue>)format.Serializer).Contract);
+            return JsonSerializer.SerializeToUtf8Bytes(value, ((JsonValues<TValue>)format.Serializer).Contract);
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {

@@ -14,7 +14,7 @@ namespace Loom.Core.Records;
 /// call. <see cref="WriteOf"/> builds the operation from that, when the old record is known if it is needed. No write
 /// replaces a record whose version is higher than that of the map.</para>
 /// </remarks>
-internal sealed partial class MapLayout<TKey, TValue>
+internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
 {
     private readonly Lock gate = new();
     private readonly byte[] recordPrefixBytes;
@@ -53,6 +53,8 @@ internal sealed partial class MapLayout<TKey, TValue>
         recordPrefixBytes = Indexes.Keys.Record([]);
         format = new(options.ChecksShape && serializer is JsonValues<TValue> json ? json.WithShape : serializer);
         this.readKey = readKey;
+        Navigations.NoteMap(typeof(TValue), name);
+        Parameters = new(typeof(TKey), typeof(TValue), PlainContractOf(format.Serializer));
     }
 
     public string Name { get; }

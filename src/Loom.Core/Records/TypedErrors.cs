@@ -11,7 +11,7 @@ internal static class TypedErrors
     public static LoomException Exists(string key) =>
         new(
             LoomErrorCode.RecordExists,
-            $"The record {KeyText.Show(key)} exists already. Nothing was applied. Insert under another key, or replace the record with a put."
+            $"The record {KeyText.Show(key)} exists already. Nothing was applied. Insert under another key, or replace the record with a put. If the key comes from NextIdAsync, and records were loaded with their own ids, put the highest of those into loom/ids/NAME (docs/embed/records.md)."
         );
 
     public static LoomException TooManyToDelete(string map, LoomErrorCode code) =>

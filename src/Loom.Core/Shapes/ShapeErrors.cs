@@ -238,7 +238,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
 
     /// <summary>The update is named after the member, because a name that was used before would do nothing.</summary>
     private static string FillOlderRecords(SharedPlace place, MemberShape member) =>
-        $"To give those records real values once no old server is left, call `await map.All().UpdateInStepsAsync(record => ..., name: \"fill-{NameOf(place, member)}\")`";
+        $"To give those records real values once no old server is left, call `await map.UpdateInStepsAsync(record => ..., name: \"fill-{NameOf(place, member)}\")`";
 
     /// <summary>Returns the advice for a member without a default. It keeps a value that the class's own code gives that member.</summary>
     private static string GiveDefault(SharedPlace place, MemberShape member, JsonElement? stored)

@@ -60,7 +60,7 @@ internal static class TransactionErrors
 
     public static InvalidOperationException WritesDirectly() =>
         new(
-            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete or t.Enqueue. Code that has no t, such as an event bus or a repository, gets it from LoomTransaction.Current. Take a lock or a lease before the transaction."
+            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete, t.Enqueue or t.Query(query).ExecuteDeleteAsync(). Code that has no t, such as an event bus or a repository, gets it from LoomTransaction.Current. Take a lock or a lease before the transaction."
         );
 
     public static InvalidOperationException ReadsConditionalWrite() =>

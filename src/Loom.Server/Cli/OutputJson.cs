@@ -57,6 +57,8 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(UpdateOutput))]
 [JsonSerializable(typeof(RecordOutput))]
 [JsonSerializable(typeof(RecordListOutput))]
+[JsonSerializable(typeof(RecordCountOutput))]
+[JsonSerializable(typeof(ExplanationOutput))]
 [JsonSerializable(typeof(RecordImportOutput))]
 [JsonSerializable(typeof(ExportStartOutput))]
 [JsonSerializable(typeof(ExportEndOutput))]

@@ -1,3 +1,4 @@
+using Loom.Core.Diagnostics;
 using Loom.Raft;
 using Microsoft.Extensions.Logging;
 
@@ -32,7 +33,8 @@ internal sealed class JournalLog(EventJournal journal, ILoggerFactory host) : IL
             Func<TState, Exception?, string> formatter
         )
         {
-            if (IsNotable(logLevel))
+            // A slow query is a matter of one application, and its repetitions would push outages out of the journal.
+            if (IsNotable(logLevel) && eventId != StoreEvents.SlowQuery)
             {
                 journal.Add(logLevel, eventId, formatter(state, exception) + Cause(exception));
             }

@@ -27,6 +27,7 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica)
         Handle("loom.page.watches", json => ReplicaLists.WriteWatches(json, replica));
         Handle("loom.page.leases", json => ReplicaLists.WriteLeases(json, replica));
         Handle("loom.page.locks", json => ReplicaLists.WriteLocks(json, replica));
+        Handle("loom.page.slow-queries", json => ReplicaLists.WriteSlowQueries(json, replica));
         _ = rpc.Handle("loom.page.transfer", TransferAsync);
         _ = rpc.Handle(HistoryTopic, (request, _) => ValueTask.FromResult(Json(json => WriteSteps(json, request))));
 

@@ -8,7 +8,7 @@ using Loom.Store.State;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// Writes the lists of this replica's watches, leases and locks as JSON, for the dashboard. They need no quorum. Each
+/// Writes the lists of this replica's watches, leases, locks and slow queries as JSON, for the dashboard. They need no quorum. Each
 /// list has a maximum size, and says <c>"more": true</c> if it was cut off.
 /// </summary>
 internal static class ReplicaLists
@@ -89,6 +89,23 @@ internal static class ReplicaLists
 
         bool more = WriteRows(json, names, name => json.WriteBase64String("name", name.Start.Span));
         json.WriteBoolean("more", more || all.Count > MostLookedAt);
+    }
+
+    /// <summary>Writes one row for each form of a slow query. The one that has run last comes first.</summary>
+    public static void WriteSlowQueries(Utf8JsonWriter json, StoreReplica replica)
+    {
+        bool more = WriteRows(json, replica.SlowQueries.List().OrderByDescending(seen => seen.SeenAt), seen =>
+        {
+            json.WriteBase64String("map", Encoding.UTF8.GetBytes(seen.Map));
+            json.WriteString("form", seen.Last.Form);
+            json.WriteString("index", seen.Last.Index);
+            json.WriteNumber("read", seen.Last.RecordsRead);
+            json.WriteNumber("used", seen.Last.RecordsUsed);
+            json.WriteString("advice", seen.Last.Advice);
+            json.WriteNumber("runs", seen.Runs);
+            json.WriteNumber("seenAt", seen.SeenAt.ToUnixTimeMilliseconds());
+        });
+        json.WriteBoolean("more", more);
     }
 
     /// <summary>Returns the keys of one lease. The applier's lock is so held for only one lease at a time.</summary>

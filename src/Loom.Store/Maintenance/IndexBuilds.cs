@@ -171,7 +171,7 @@ internal sealed class IndexBuilds(
 
         log.LogError(
             StoreEvents.IndexNotBuilt,
-            "The build of the index {Index} of the map {Map} has ended, but each query of it fails, because it has no value for {Count} records. The error of a query names one of them, and says how to correct it.",
+            "The build of the index {Index} of the map {Map} has ended, but no query can use it, because it has no value for {Count} records. The command loom map indexes names some of them, and says how to correct them.",
             index.Definition.Name,
             map,
             unknown

@@ -125,6 +125,12 @@ internal static class NodeErrors
             "This read would go through the whole store several times. Send its ranges and conditions in several requests."
         );
 
+    public static LoomException QueryTooExpensive() =>
+        new(
+            LoomErrorCode.RequestTooExpensive,
+            "This query needs too much work on one record, as loops over large lists inside each other do. Call AsAsyncEnumerable() before that condition, so that it runs in your process."
+        );
+
     /// <summary>
     /// Returns the error for a write that was applied, but whose queries of old revisions have become too expensive
     /// since it was proposed.

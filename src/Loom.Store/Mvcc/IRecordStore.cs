@@ -39,6 +39,25 @@ internal interface IRecordReads
         }
     }
 
+    /// <summary>Reads records one after another, for a reader that looks at each and keeps few.</summary>
+    /// <param name="keys">The records.</param>
+    /// <param name="buffer">May hold each record in its turn.</param>
+    /// <param name="take">Gets the number of a key and its record, which is empty if it does not exist, and is valid only
+    /// during the call. It returns whether to go on.</param>
+    /// <returns>False if <paramref name="take"/> has ended the reading.</returns>
+    bool ReadEach(ReadOnlySpan<RecordKey> keys, byte[] buffer, Func<int, ReadOnlyMemory<byte>, bool> take)
+    {
+        for (int i = 0; i < keys.Length; i++)
+        {
+            if (!take(i, TryRead(keys[i], buffer, out ReadOnlyMemory<byte> record) ? record : default))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>
     /// Reads one record for a reader that goes through many in disk order. <paramref name="place"/> is where
     /// <see cref="IRecordStore.PlaceOf"/> said that it lies, and the record is also found if it has moved since.

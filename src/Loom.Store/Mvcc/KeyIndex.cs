@@ -80,6 +80,31 @@ internal sealed partial class KeyIndex
         return found;
     }
 
+    /// <summary>Has the CPU fetch what the lookups of the keys with these hashes will read. Any thread may call it.</summary>
+    public void PrefetchKeys(ReadOnlySpan<ulong> hashes)
+    {
+        ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
+        try
+        {
+            foreach (ulong hash in hashes)
+            {
+                table.Expect(hash);
+            }
+
+            foreach (ulong hash in hashes)
+            {
+                if (table.Guess(hash) is not EntrySlab.None and int entry)
+                {
+                    entries.Expect(entry);
+                }
+            }
+        }
+        finally
+        {
+            KeyIndexReaders.Exit(ref place);
+        }
+    }
+
     /// <summary>Does the same as <see cref="TryFind"/>, but returns all that the index knows of the version.</summary>
     public bool TryFindHead(ReadOnlySpan<byte> key, long revision, out KeyHead head)
     {

@@ -55,8 +55,7 @@ internal sealed class KeyTable
     }
 
     /// <summary>
-    /// Prefetches the place in the hash table at which the lookup of a key with this hash starts. Only the writer calls
-    /// it.
+    /// Prefetches the place in the hash table at which the lookup of a key with this hash starts.
     /// </summary>
     public void Expect(ulong hash)
     {
@@ -65,19 +64,19 @@ internal sealed class KeyTable
     }
 
     /// <summary>
-    /// Returns the number of the key that most likely has this hash, without reading any key to make sure. Only the
-    /// writer calls it.
+    /// Returns the number of the key that most likely has this hash, without reading any key to make sure.
     /// </summary>
     public int Guess(ulong hash)
     {
-        long[] slots = parts[PartOf(hash)];
-        int at = Home(TagOf(hash), slots);
-        while (slots[at] != 0 && TagIn(slots[at]) != TagOf(hash))
+        long[] slots = Volatile.Read(ref parts[PartOf(hash)]);
+        for (int at = Home(TagOf(hash), slots); ; at = Next(at, slots))
         {
-            at = Next(at, slots);
+            long slot = Volatile.Read(ref slots[at]);
+            if (slot == 0 || TagIn(slot) == TagOf(hash))
+            {
+                return slot == 0 ? EntrySlab.None : (int)slot;
+            }
         }
-
-        return slots[at] == 0 ? EntrySlab.None : (int)slots[at];
     }
 
     /// <summary>

@@ -76,6 +76,27 @@ internal readonly struct ReadView(
         meter?.ChargeReads(pairs, places.Length);
     }
 
+    /// <inheritdoc cref="KeyIndex.PrefetchKeys"/>
+    public void PrefetchKeys(ReadOnlySpan<ulong> hashes) => index.PrefetchKeys(hashes);
+
+    /// <summary>Finds where the record of a key lies at a revision, without reading it.</summary>
+    public bool TryFindPlace(ReadOnlySpan<byte> key, long at, out RecordKey place) =>
+        index.TryFind(key, RevisionToRead(at), out place);
+
+    /// <inheritdoc cref="IRecordReads.ReadEach"/>
+    /// <exception cref="RecordGoneException">A record does not exist.</exception>
+    public bool ReadEach(List<RecordKey> places, byte[] buffer, Func<int, ReadOnlyMemory<byte>, bool> take)
+    {
+        WorkMeter? work = meter;
+        return records.ReadEach(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(places), buffer, Take);
+
+        bool Take(int i, ReadOnlyMemory<byte> record)
+        {
+            work?.Charge(WorkMeter.RecordBytes + record.Length);
+            return record.IsEmpty ? throw new RecordGoneException(places[i]) : take(i, record);
+        }
+    }
+
     public KeyValue? Find(ReadOnlyMemory<byte> key, long at)
     {
         if (!index.TryFindHead(key.Span, RevisionToRead(at), out KeyHead head))

@@ -16,6 +16,9 @@ internal sealed class RecordWindow
     public ReadOnlyMemory<byte> At(long place) =>
         place >= from && place < from + length ? bytes.AsMemory((int)(place - from)..length) : default;
 
+    /// <summary>Forgets the bytes, which may be those of another record store.</summary>
+    public void Clear() => length = 0;
+
     /// <summary>
     /// Makes this read-ahead buffer cover <paramref name="count"/> bytes from the address <paramref name="place"/> of
     /// the record store, and returns its memory for the caller to fill.

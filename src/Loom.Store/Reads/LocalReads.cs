@@ -73,6 +73,11 @@ internal sealed class LocalReads(LoomStateMachine machine)
     /// <returns>0 on success, or the error code if the query's revision is compacted or in the future.</returns>
     public LoomErrorCode Range(RangeQuery query, out RangeResult? result, CancellationToken cancellationToken = default)
     {
+        if (query.Scan is { IsLong: true })
+        {
+            ColdReads.ThrowIfAsynchronous(LongReads.Post);
+        }
+
         while (true)
         {
             StateGeneration state = machine.ServingKeys;
@@ -88,7 +93,10 @@ internal sealed class LocalReads(LoomStateMachine machine)
             ReadMeter? meter = query.Range.IsSingle ? null : ReadMeter.For(state, query.MaxBytes, cancellationToken);
             try
             {
-                RangeResult response = RangeRule.Run(query, view.Within(meter, query.MaxBytes));
+                ReadView bounded = view.Within(meter, query.MaxBytes);
+                RangeResult response = query.Scan is null
+                    ? RangeRule.Run(query, bounded)
+                    : ScanStep.Run(query, bounded);
                 if (state.CompactRevision <= read)
                 {
                     result = response;
@@ -101,7 +109,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
             }
             catch (WorkExceededException)
             {
-                throw NodeErrors.ReadTooExpensive();
+                throw query.Scan is null ? NodeErrors.ReadTooExpensive() : NodeErrors.QueryTooExpensive();
             }
             catch (RecordGoneException exception)
             {

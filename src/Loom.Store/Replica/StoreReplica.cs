@@ -78,6 +78,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         ClientSessions = new ClientSessions(node, options.RequestTimeout);
         ILogger log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store");
         DroppedErrors = new DroppedErrors(log);
+        SlowQueries = new SlowQueries(log, metrics?.Meter, time);
         trimming = new IndexTrimming(machine, log);
         maintenance = new MaintenanceLoop(
             node,
@@ -157,6 +158,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     public Meter? Meter => metrics?.Meter;
 
     public DroppedErrors DroppedErrors { get; }
+
+    public SlowQueries SlowQueries { get; }
 
     public HashQueue Hashes { get; }
 

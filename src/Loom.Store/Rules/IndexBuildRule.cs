@@ -83,7 +83,7 @@ internal static class IndexBuildRule
         }
 
         // A record that a put could not store must not stop the build, or one such record would keep a unique index from
-        // protecting all others. Queries fail and name it, until it is corrected or deleted.
+        // protecting all others. Queries pass the index over, until it is corrected or deleted.
         ReadOnlyMemory<byte> id = index.Map.IdOfFillKey(key);
         List<TailValue>? computed = TryCompute(index, id, record.Value, state.Meter);
         bool fits = computed is not null && FitBesideOthers(index.Map, record, computed, state);

@@ -11,35 +11,64 @@ internal static class IndexReads
     public static RangeResult Run(RangeQuery query, IReadState state)
     {
         long revision = query.Revision.Number > 0 ? query.Revision.Number : state.Revision;
-        if (!TryFind(query.Range, query.Source, revision, state, out CatalogIndex? index))
-        {
-            throw Refusals.ToException(LoomErrorCode.IndexNotBuilt);
-        }
-
+        CatalogIndex? index = Open(query, revision, state);
         RangeResult empty = new() { Revision = new Revision(state.Revision), TotalCount = 0 };
         if (index is null || query.Range.IsEmpty())
         {
             return empty;
         }
 
-        IndexEntries entries = index.Entries!;
-        if (query.Source == RangeSource.Index && !entries.WasQueried)
-        {
-            entries.WasQueried = true;
-        }
-
-        EntryRange range = RangeIn(index, query.Range, revision, state);
         if (query.CountOnly)
         {
-            return empty with { TotalCount = entries.Tree.Summarize(range).Count };
+            return empty with
+            {
+                TotalCount = index.Entries!.Tree.Summarize(RangeIn(index, query.Range, revision, state)).Count,
+            };
         }
 
         long limit = query.Limit > 0 ? query.Limit : long.MaxValue;
-        List<byte[]> positions = entries.Tree.Read(range, limit, query.SortOrder == SortOrder.Descend, PositionOf);
+        List<byte[]> positions = Positions(
+            index,
+            query.Range,
+            revision,
+            limit,
+            query.SortOrder == SortOrder.Descend,
+            state
+        );
         List<KeyValue> pairs = query.KeysOnly
             ? positions.ConvertAll(static key => new KeyValue(key, default, default, default, 0, LeaseId.None))
             : ReadRecords(index, positions, revision, state);
         return empty with { KeyValues = pairs, HasMore = pairs.Count == limit, TotalCount = pairs.Count };
+    }
+
+    /// <summary>Finds the index that a query reads, and notes its use. It returns null if there are no entries to read.</summary>
+    /// <exception cref="LoomException">IndexNotBuilt: the index might lack a record.</exception>
+    public static CatalogIndex? Open(RangeQuery query, long revision, IReadState state)
+    {
+        if (!TryFind(query.Range, query.Source, revision, state, out CatalogIndex? index))
+        {
+            throw Refusals.ToException(LoomErrorCode.IndexNotBuilt);
+        }
+
+        if (query.Source == RangeSource.Index && index?.Entries is { WasQueried: false } entries)
+        {
+            entries.WasQueried = true;
+        }
+
+        return index;
+    }
+
+    /// <summary>Returns the positions of the first entries in a range that is not empty.</summary>
+    public static List<byte[]> Positions(
+        CatalogIndex index,
+        KeyRange range,
+        long revision,
+        long limit,
+        bool isDescending,
+        IReadState state
+    )
+    {
+        return index.Entries!.Tree.Read(RangeIn(index, range, revision, state), limit, isDescending, PositionOf);
 
         byte[] PositionOf(ReadOnlySpan<byte> key)
         {

@@ -21,6 +21,11 @@ internal static class RangeWeight
             return 0;
         }
 
+        if (query.Scan is not null)
+        {
+            return Math.Max(query.MaxBytes, ScanStep.ResponseBytes);
+        }
+
         if (query.Source != RangeSource.Keys)
         {
             // Only the read itself can size the records of an index, and it has stopped at its limit.

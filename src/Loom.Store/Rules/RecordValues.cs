@@ -1,5 +1,3 @@
-using System.Text;
-using System.Text.Json;
 using Loom.Core.Model;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
@@ -15,7 +13,7 @@ internal sealed class RecordValues(WorkMeter meter)
     /// </summary>
     private const long MaxDeleteWork = WorkBudget.MinBytes / 2;
 
-    private readonly Action<long> charge = meter.Charge;
+    private readonly SelectorRun run = new(new() { Charge = meter.Charge });
 
     /// <summary>The values in all indexes, sorted.</summary>
     public List<TailValue> Values { get; } = [];
@@ -49,21 +47,20 @@ internal sealed class RecordValues(WorkMeter meter)
         Values.Clear();
         OnlyDefaults.Clear();
 
-        // The parser keeps a row for each value, and each value but the first follows one of these characters.
+        // The JSON is checked value by value, and each value but the first follows one of these characters.
         meter.Charge(stored.Length + ((long)WorkMeter.VisitBytes * stored.Span.CountAny(",[{"u8)));
-        string idText = Encoding.UTF8.GetString(id.Span);
         try
         {
-            using JsonDocument json = SelectorRun.Parse(stored);
+            run.Load(id, stored);
             foreach (CatalogIndex index in indexes)
             {
-                if (!index.IsDropped && !TryAdd(index, new(idText, json.RootElement) { Charge = charge }))
+                if (!index.IsDropped && !TryAdd(index))
                 {
                     return LoomErrorCode.RequestTooLarge;
                 }
             }
         }
-        catch (Exception misfit) when (IsCausedByInput(misfit))
+        catch (Exception misfit) when (Evaluator.IsCausedByInput(misfit))
         {
             return LoomErrorCode.OutdatedMap;
         }
@@ -73,7 +70,7 @@ internal sealed class RecordValues(WorkMeter meter)
     }
 
     /// <summary>Adds the values of one index. Returns false if they are more than any tail can hold.</summary>
-    private bool TryAdd(CatalogIndex index, SelectorRun run)
+    private bool TryAdd(CatalogIndex index)
     {
         ReadOnlyMemory<byte>[] values = run.ValuesOf(index.Definition.Selector);
         if (Values.Count + values.Length > TailValue.MaxTailBytes / 2)
@@ -93,17 +90,4 @@ internal sealed class RecordValues(WorkMeter meter)
 
         return true;
     }
-
-    /// <summary>
-    /// Returns whether an exception comes from a malformed record or selector, so that every replica gets it. Any other
-    /// must not become an outcome, or the replicas could diverge.
-    /// </summary>
-    private static bool IsCausedByInput(Exception exception) =>
-        exception
-            is JsonException
-                or FormatException
-                or OverflowException
-                or InvalidOperationException
-                or ArgumentException
-                or InvalidCastException;
 }

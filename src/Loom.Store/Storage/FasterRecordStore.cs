@@ -290,6 +290,9 @@ internal sealed class FasterRecordStore : IRecordStore, IStoredRecords
     public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results) =>
         reads.ReadMany(keys, results);
 
+    public bool ReadEach(ReadOnlySpan<RecordKey> keys, byte[] buffer, Func<int, ReadOnlyMemory<byte>, bool> take) =>
+        reads.ReadEach(keys, buffer, take);
+
     public long PlaceOf(RecordKey key) => addresses.Find(key);
 
     public ReadOnlyMemory<byte> Read(RecordKey key, long place, RecordWindow window) => reads.Read(key, place, window);

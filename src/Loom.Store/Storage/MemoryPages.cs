@@ -24,12 +24,12 @@ internal sealed unsafe class MemoryPages(LogAccessor<StoredKey, SpanByte> log, i
         starts[(address >> pageBits) & (starts.Length - 1)] = pointer - (nint)(address & (pageBytes - 1));
 
     /// <summary>Prefetches the start of a record that will be copied soon into the CPU cache.</summary>
-    public void Prefetch(long address)
+    public void Prefetch(long address, int lines = 6)
     {
         if (address >= log.HeadAddress)
         {
             byte* start = PointerTo(address);
-            for (int at = 0; at < 384; at += 64)
+            for (int at = 0; at < 64 * lines; at += 64)
             {
                 Mvcc.Prefetch.Line(in start[at]);
             }

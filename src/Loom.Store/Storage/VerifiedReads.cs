@@ -27,6 +27,16 @@ internal sealed class VerifiedReads(
     /// </summary>
     private const int WindowBytes = 256 << 10;
 
+    /// <summary>The max distance between two records that one read of the files fetches together. A system call takes as long
+    /// as copying about this many bytes.</summary>
+    private const int NeighborBytes = 8 << 10;
+
+    /// <summary>The max number of records that a scan reads ahead from the disk. Their sizes are not known before.</summary>
+    private const int MaxAhead = 16;
+
+    [ThreadStatic]
+    private static RecordWindow? scanWindow;
+
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => TryRead(key, null, out record);
 
     public bool TryRead(RecordKey key, byte[]? buffer, out ReadOnlyMemory<byte> record)
@@ -65,6 +75,35 @@ internal sealed class VerifiedReads(
 
             ReadSome(some, places, results[at..]);
         }
+    }
+
+    public bool ReadEach(ReadOnlySpan<RecordKey> keys, byte[] buffer, Func<int, ReadOnlyMemory<byte>, bool> take)
+    {
+        errors.ThrowIfEnded();
+        scanWindow?.Clear();
+        Span<long> places = stackalloc long[MaxAhead];
+        for (int at = 0; at < keys.Length; at += MaxAhead)
+        {
+            ReadOnlySpan<RecordKey> some = keys.Slice(at, Math.Min(MaxAhead, keys.Length - at));
+            for (int i = 0; i < some.Length; i++)
+            {
+                places[i] = addresses.Find(some[i]);
+            }
+
+            memory.Prefetch(places[0]);
+            Task<FoundRecord>[]? ahead = null;
+            for (int i = 0; i < some.Length; i++)
+            {
+                // The next record arrives in the CPU's cache while this one is evaluated.
+                memory.Prefetch(places[Math.Min(i + 1, some.Length - 1)], lines: 8);
+                if (!take(at + i, ReadNext(some[i..], places[i..some.Length], buffer, ref ahead)))
+                {
+                    return false;
+                }
+            }
+        }
+
+        return true;
     }
 
     /// <inheritdoc/>
@@ -146,6 +185,42 @@ internal sealed class VerifiedReads(
                 TryComplete(keys[i], places[i], disk.Await(read), out results[i]);
             }
         }
+    }
+
+    /// <summary>Reads the first of the next records of a scan, in the cheapest way that their places allow.</summary>
+    /// <param name="keys">The records.</param>
+    /// <param name="places">Their addresses.</param>
+    /// <param name="buffer">May receive the record.</param>
+    /// <param name="ahead">The reads from the disk that were started for the last records, or null if none was needed yet.</param>
+    private ReadOnlyMemory<byte> ReadNext(
+        ReadOnlySpan<RecordKey> keys,
+        ReadOnlySpan<long> places,
+        byte[] buffer,
+        ref Task<FoundRecord>[]? ahead
+    )
+    {
+        FoundRecord found = new(buffer);
+        if (places[0] == 0)
+        {
+            return default;
+        }
+
+        if (ahead is null && !memory.TryCopy(places[0], ref found))
+        {
+            bool hasNeighbors =
+                places.Length > 2
+                && places[1] > places[0]
+                && (ulong)(places[^1] - places[0]) < (ulong)(places.Length * NeighborBytes);
+            if (hasNeighbors || scanWindow?.At(places[0]).IsEmpty == false)
+            {
+                return Read(keys[0], places[0], scanWindow ??= new());
+            }
+
+            ahead = disk.TryReadCached(places[0], ref found) ? null : Array.ConvertAll(places.ToArray(), disk.Begin);
+        }
+
+        found = ahead is null ? found : disk.Await(ahead[^keys.Length]);
+        return TryComplete(keys[0], places[0], found, out ReadOnlyMemory<byte> record) ? record : default;
     }
 
     private void Fill(long address, Memory<byte> target)

@@ -34,17 +34,17 @@ internal sealed class IndexForecast(IndexSelector selector, ValueShape shape)
         return gaps.FirstOrDefault(gap => gap is not null);
     }
 
-    private static IEnumerable<IndexTerm> TermsOf(IndexTerm? term) =>
+    private static IEnumerable<Term> TermsOf(Term? term) =>
         term is null ? [] : term.Operands.SelectMany(TermsOf).Append(term);
 
     /// <summary>In the release's own version, a missing member matters only if the index has no default for it.</summary>
-    private string? GapOfDefault(IndexTerm term) =>
+    private string? GapOfDefault(Term term) =>
         term.Kind == TermKind.RequiredMember && MemberAt(term) is null or { MayBeMissing: true }
             ? $"records may lack {term.Name}, which has no constant default"
             : null;
 
     /// <summary>An index reads an older record as it is stored, and never runs the upgrade function.</summary>
-    private string? GapOfUpgrade(IndexTerm term, IndexForecast release, int version)
+    private string? GapOfUpgrade(Term term, IndexForecast release, int version)
     {
         if (term.Kind is TermKind.Member or TermKind.RequiredMember && TypeAt(term) is null)
         {
@@ -52,7 +52,7 @@ internal sealed class IndexForecast(IndexSelector selector, ValueShape shape)
         }
 
         if (
-            term.Kind == TermKind.Read
+            term.Kind is TermKind.Read or TermKind.EnumName or TermKind.KnownFlags
             && release.TypeAt(term.Operands[0]) is { } wanted
             && TypeAt(term.Operands[0])?.Forms.FirstOrDefault(form => !ShapeForms.Holds(wanted.Forms[0], form))
                 is { } other
@@ -64,11 +64,11 @@ internal sealed class IndexForecast(IndexSelector selector, ValueShape shape)
         return GapOfDefault(term);
     }
 
-    private MemberShape? MemberAt(IndexTerm term) =>
+    private MemberShape? MemberAt(Term term) =>
         TypeAt(term.Operands[0])?.Members?.FirstOrDefault(member => member.Name == term.Name);
 
     /// <summary>Returns what is stored at the place that a term names, or null if the shape has no such place.</summary>
-    private TypeShape? TypeAt(IndexTerm term)
+    private TypeShape? TypeAt(Term term)
     {
         int? position = term.Kind switch
         {

@@ -1,5 +1,6 @@
 using Loom.Jobs;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using static Loom.Client.Tests.Support.Steps;
 
 namespace Loom.Client.Tests.Contract;
@@ -29,7 +30,7 @@ internal sealed class CommitContractTests : ContractFixture
     public async Task Transactions_that_meet_on_a_record_get_their_own_revisions_also_beside_another_process()
     {
         LoomMap<int, int> map = Store.Map<int, int>(Prefix + "counts");
-        LoomIndex<int, int, int> byCount = map.AddIndex("count", count => count);
+        map.AddIndex("count", count => count);
         await map.PutAsync(0, 0);
         LoomMap<int, int> ofOther = Suite.OpenNeighbour().Map<int, int>(map.Name);
 
@@ -37,13 +38,13 @@ internal sealed class CommitContractTests : ContractFixture
             Enumerable.Range(1, 60).Select(id => CountAsync(id % 2 == 0 ? map : ofOther, id))
         );
 
-        IReadOnlyList<LoomRecord<int, int>> stored = (await map.InRange(1, 61).ToPageAsync(100)).Items;
+        IReadOnlyList<LoomRecord<int, int>> stored = await map.Where((key, _) => key >= 1).WithKeys().ToListAsync();
         Assert.That(stored.Select(record => record.Revision), Is.EqualTo(revisions));
         Assert.That(
             stored.OrderBy(record => record.Revision).Select(record => record.Value),
             Is.EqualTo(Enumerable.Range(1, 60))
         );
-        Assert.That(await byCount.EqualTo(60).CountAsync(), Is.EqualTo(2));
+        Assert.That(await map.Where(count => count == 60).ListThroughAsync("count"), Has.Count.EqualTo(2));
 
         static Task<Revision> CountAsync(LoomMap<int, int> own, int id) =>
             own.Store.CommitAsync(async t =>
@@ -58,7 +59,7 @@ internal sealed class CommitContractTests : ContractFixture
     public async Task Writes_that_read_first_keep_their_order_also_if_the_function_awaits_none()
     {
         LoomMap<int, string> map = Store.Map<int, string>(Prefix + "names");
-        LoomIndex<string, int, string> byName = map.AddIndex("name", name => name, unique: true);
+        map.AddIndex("name", name => name, unique: true);
         await map.PutAsync(1, "ann");
 
         await Store.CommitAsync(t =>
@@ -74,10 +75,12 @@ internal sealed class CommitContractTests : ContractFixture
         });
 
         Assert.That(
-            (await byName.All().ToPageAsync(10)).Items.Select(one => $"{one.Key}={one.Value}"),
+            (await map.OrderBy(name => name).WithKeys().ListThroughAsync("name")).Select(one =>
+                $"{one.Key}={one.Value}"
+            ),
             Is.EqualTo(new[] { "2=ann" })
         );
-        Assert.That(await byName.All().CountAsync(), Is.EqualTo(1));
+        Assert.That(await map.CountAsync(name => name != null), Is.EqualTo(1));
         Assert.That(await Store.GetAsync<int>(Prefix + "n"), Is.EqualTo(12));
         Assert.That(await Store.GetAsync<int?>(Prefix + "m"), Is.Null);
     }

@@ -12,7 +12,7 @@ internal sealed class IndexContractTests : ContractFixture
     public async Task Entries_follow_each_writer_and_a_violation_names_its_index()
     {
         LoomMap<int, string> map = Store.Map<int, string>(Prefix + "m");
-        LoomIndex<string, int, string> byText = map.AddIndex("text", text => text, unique: true);
+        map.AddIndex("text", text => text, unique: true);
         await Store.CommitAsync(t =>
         {
             t.Put(Prefix + "plain", 1);
@@ -22,8 +22,8 @@ internal sealed class IndexContractTests : ContractFixture
         await Store.DeleteAsync($"{map.Name}/r/{1:d20}");
         await Store.PutAsync(new PutOperation(Bytes($"{map.Name}/r/{2:d20}"), Bytes("\"c\"")));
 
-        Assert.That((await byText.EqualTo("c").FirstOrDefaultAsync())?.Key, Is.EqualTo(2));
-        Assert.That(await byText.CountAsync(), Is.EqualTo(1));
+        Assert.That(await map.Where(text => text == "c").KeysThroughAsync("text"), Is.EqualTo([2]));
+        Assert.That(await map.OrderBy(text => text).KeysThroughAsync("text"), Is.EqualTo([2]));
         await Assert.ThatAsync(
             () => map.PutAsync(3, "c"),
             Throws
@@ -49,7 +49,7 @@ internal sealed class IndexContractTests : ContractFixture
     public async Task A_transaction_reads_and_writes_a_thousand_records_with_two_indexes()
     {
         LoomMap<int, int> map = Store.Map<int, int>(Prefix + "m");
-        LoomIndex<int, int, int> byValue = map.AddIndex("value", value => value, unique: true);
+        map.AddIndex("value", value => value, unique: true);
         map.AddIndex("half", value => value < 500);
         int[] keys = [.. Enumerable.Range(0, 1000)];
         await Store.CommitAsync(t => Array.ForEach(keys, key => t.Put(map, key, key)));
@@ -61,7 +61,7 @@ internal sealed class IndexContractTests : ContractFixture
             }
         });
 
-        Assert.That(await byValue.GreaterThan(500).DeleteAsync(), Is.EqualTo(500));
-        Assert.That(await byValue.All().SumAsync(value => value), Is.EqualTo(500 * 501 / 2));
+        Assert.That(await map.Where(value => value > 500).ExecuteDeleteAsync(), Is.EqualTo(500));
+        Assert.That((await map.OrderBy(value => value).ListThroughAsync("value")).Sum(), Is.EqualTo(500 * 501 / 2));
     }
 }

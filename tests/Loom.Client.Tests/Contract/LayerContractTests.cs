@@ -113,7 +113,7 @@ internal sealed class LayerContractTests : ContractFixture
     public async Task A_map_keeps_its_indexes_and_is_queried_and_watched()
     {
         LoomMap<long, Order> orders = new(Store, Prefix + "orders");
-        LoomIndex<string, long, Order> byCustomer = orders.AddIndex("customer", order => order.Customer, unique: true);
+        orders.AddIndex("customer", order => order.Customer, unique: true);
         Revision first = await orders.PutAsync(1, new Order("ann", 3));
         await orders.PutAsync(2, new Order("bob", 4));
 
@@ -121,9 +121,9 @@ internal sealed class LayerContractTests : ContractFixture
         await orders.UpdateAsync(1, old => old! with { Customer = "cay" });
 
         Assert.That(await orders.PutIfUnchangedAsync(1, new Order("dan", 0), first), Is.Null);
-        Assert.That(await byCustomer.EqualTo("ann").CountAsync(), Is.Zero);
-        Assert.That((await byCustomer.EqualTo("cay").FirstOrDefaultAsync())!.Key, Is.EqualTo(1));
-        Assert.That(await orders.All().SumAsync(order => order.Total), Is.EqualTo(7));
+        Assert.That(await orders.Where(order => order.Customer == "ann").KeysThroughAsync("customer"), Is.Empty);
+        Assert.That(await orders.Where(order => order.Customer == "cay").KeysThroughAsync("customer"), Is.EqualTo([1]));
+        Assert.That(await orders.SumAsync(order => order.Total), Is.EqualTo(7));
         Assert.That(await orders.GetAsync(2), Is.EqualTo(new Order("bob", 4)));
         Assert.That(
             (await FirstAsync(orders.WatchAsync(first).SelectMany(one => one.Changes), 3)).Select(change =>
@@ -140,7 +140,7 @@ internal sealed class LayerContractTests : ContractFixture
         await Task.WhenAll(Enumerable.Range(0, 13).Select(async i => await blobs.PutAsync(i, new byte[700_000])));
 
         Assert.That(
-            await blobs.All().Select(record => record.Value.Length).ToListAsync(),
+            await blobs.Select(blob => blob.Length).ToListAsync(),
             Has.Count.EqualTo(13).And.All.EqualTo(700_000)
         );
     }

@@ -119,7 +119,7 @@ internal sealed class TransactionApiContractTests : ContractFixture
     public async Task Puts_with_a_time_to_live_commit_with_the_rest_and_expire_with_their_index_entries()
     {
         LoomMap<int, string> map = Store.Map<int, string>(Prefix + "map");
-        LoomIndex<string, int, string> byText = map.AddIndex("text", text => text);
+        map.AddIndex("text", text => text);
         await Store.CommitAsync(async t =>
         {
             t.Put(Prefix + "stays", 1);
@@ -135,11 +135,12 @@ internal sealed class TransactionApiContractTests : ContractFixture
         LeaseId ofRecord = (await Store.RangeAsync(KeyRange.Prefix(Prefix + "map/r/"))).KeyValues.Single().Lease;
         Assert.That((await Store.Leases.GetAsync(ofKey)).TimeToLive, Is.InRange(Hour * 3, Hour * 3.1));
         Assert.That((await Store.Leases.GetAsync(ofRecord)).TimeToLive, Is.InRange(Hour * 5, Hour * 5.2));
-        Assert.That(await byText.EqualTo("ann!").CountAsync(), Is.EqualTo(1));
+        Assert.That(await map.Where(text => text == "ann!").KeysThroughAsync("text"), Is.EqualTo([1]));
 
         await Store.Leases.RevokeAsync(ofKey);
         await Store.Leases.RevokeAsync(ofRecord);
-        Assert.That((await map.ContainsKeyAsync(1), await byText.All().CountAsync()), Is.EqualTo((false, 0)));
+        Assert.That(await map.ContainsKeyAsync(1), Is.False);
+        Assert.That(await map.OrderBy(text => text).KeysThroughAsync("text"), Is.Empty);
         Assert.That(
             (await Store.GetAsync<int?>(Prefix + "session"), await Store.GetAsync<int>(Prefix + "stays")),
             Is.EqualTo(((int?)null, 1))
@@ -159,7 +160,7 @@ internal sealed class TransactionApiContractTests : ContractFixture
         LoomMap<int, int> map = Store.Map<int, int>(Prefix + "map");
         await Task.WhenAll(map.PutAsync(1, 0), map.PutAsync(2, 20));
 
-        Assert.That(await map.All().Select(record => record.Value).ToListAsync(), Is.EqualTo([0, 20]));
+        Assert.That(await map.ToListAsync(), Is.EqualTo([0, 20]));
         Assert.That((await map.ContainsKeyAsync(1), await map.ContainsKeyAsync(3)), Is.EqualTo((true, false)));
 
         await Store.PutAsync(Prefix + "empty", "");
@@ -173,21 +174,29 @@ internal sealed class TransactionApiContractTests : ContractFixture
     public async Task Each_comparison_includes_the_ends_that_its_name_says()
     {
         LoomMap<int, string> map = Store.Map<int, string>(Prefix + "map");
-        LoomIndex<string, int, string> byText = map.AddIndex("text", text => text);
+        map.AddIndex("text", text => text);
         foreach ((int key, string text) in new[] { "a", "b", "c", "c", "ca" }.Index())
         {
             await map.PutAsync(key, text);
         }
 
-        Assert.That(await map.Between(1, 3).Select(record => record.Key).ToListAsync(), Is.EqualTo([1, 2, 3]));
-        Assert.That(await byText.Between("b", "c").Select(record => record.Key).ToListAsync(), Is.EqualTo([1, 2, 3]));
-        Assert.That(await byText.InRange("b", "c").Select(record => record.Key).ToListAsync(), Is.EqualTo([1]));
-        Assert.That(await byText.GreaterThan("c").Select(record => record.Key).ToListAsync(), Is.EqualTo([4]));
+        LoomQuery<int, string> byText = map.OrderBy(text => text);
+        LoomQuery<int, string> fromB = byText.Where(text => text.CompareTo("b") >= 0);
         Assert.That(
-            await byText.LessThanOrEqualTo("c").Select(record => record.Key).ToListAsync(),
+            await map.Where((key, _) => key >= 1 && key <= 3).Select((key, _) => key).ToListAsync(),
+            Is.EqualTo([1, 2, 3])
+        );
+        Assert.That(
+            await fromB.Where(text => text.CompareTo("c") <= 0).KeysThroughAsync("text"),
+            Is.EqualTo([1, 2, 3])
+        );
+        Assert.That(await fromB.Where(text => text.CompareTo("c") < 0).KeysThroughAsync("text"), Is.EqualTo([1]));
+        Assert.That(await byText.Where(text => text.CompareTo("c") > 0).KeysThroughAsync("text"), Is.EqualTo([4]));
+        Assert.That(
+            await byText.Where(text => text.CompareTo("c") <= 0).KeysThroughAsync("text"),
             Is.EqualTo([0, 1, 2, 3])
         );
-        Assert.That((await map.GreaterThan(3).CountAsync(), await map.CountAsync()), Is.EqualTo((1, 5)));
+        Assert.That((await map.Where((key, _) => key > 3).CountAsync(), await map.CountAsync()), Is.EqualTo((1, 5)));
     }
 
     [Test]

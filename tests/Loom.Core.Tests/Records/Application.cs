@@ -54,9 +54,9 @@ internal sealed class Users : LoomMap<int, User>
     public Users(ILoomStore store, Action<Users> declare)
         : base(store, "users") => declare(this);
 
-    public LoomIndex<string, int, User> ByEmail { get; set; } = null!;
+    public LoomQuery<int, User> WithAge(int age) => Where(user => user.Age == age);
 
-    public LoomIndex<int, int, User> ByAge { get; set; } = null!;
+    public LoomQuery<int, User> WithEmail(string email) => Where(user => user.Email == email);
 
     public void Remove(string index) => RemoveIndex(index);
 }

@@ -15,11 +15,11 @@ internal sealed class CommitConflictTests
         ["key"] = async p => p.Store is ILoomLocalStore local ? local.Get<int>("n") : await p.Store.GetAsync<int>("n"),
         ["absent key"] = async p => await p.Store.GetAsync<int>("absent", ReadConsistency.Linearizable),
         ["record"] = async p => (p.Store is ILoomLocalStore ? p.Map.Get(20) : await p.Map.GetAsync(20))?.Age ?? -1,
-        ["count"] = async p => await p.Map.InRange(10, 40).CountAsync(),
-        ["sum"] = async p => await p.Map.All().AtRevision(await p.Store.ReadBarrierAsync()).SumAsync(user => user.Age),
-        ["first"] = async p => (await p.Map.All().FirstOrDefaultAsync())!.Key,
-        ["last"] = async p => (await p.Map.All().Descending().FirstOrDefaultAsync())!.Key,
-        ["index"] = async p => (await p.ByAge.EqualTo(1).KeysAsync()).Sum(),
+        ["count"] = async p => await p.Map.KeysFrom(10, 40).CountAsync(),
+        ["sum"] = async p => await p.Map.AtRevision(await p.Store.ReadBarrierAsync()).SumAsync(user => user.Age),
+        ["first"] = async p => (await p.Map.WithKeys().FirstOrDefaultAsync())!.Key,
+        ["last"] = async p => (await p.Map.Reverse().WithKeys().FirstOrDefaultAsync())!.Key,
+        ["index"] = async p => (await p.WithAge(1).KeysAsync()).Sum(),
         ["jobs"] = async p => (await new JobQueue(p.Store, "q").IdsAsync()).Length,
     };
 

@@ -148,8 +148,8 @@ internal sealed class CommitFunctionTests
             t.Put(people.Map, 5, new User("u30", 1));
             t.Delete(people.Map, 20);
             await t.UpdateAsync(people.Map, 5, user => user! with { Age = user.Age + 1 });
-            Assert.That(await t.Query(people.ByAge.EqualTo(2)).KeysAsync(), Is.EqualTo(new[] { 5, 30 }));
-            Assert.That(await t.Query(people.ByEmail.All()).CountAsync(), Is.EqualTo(4));
+            Assert.That(await t.Query(people.WithAge(2)).KeysAsync(), Is.EqualTo(new[] { 5, 30 }));
+            Assert.That(await t.Query(people.InEmailOrder).CountAsync(), Is.EqualTo(4));
             Assert.That(await t.GetAsync(people.Map, 20), Is.Null);
         });
         Assert.That(
@@ -162,7 +162,7 @@ internal sealed class CommitFunctionTests
             Refused(LoomErrorCode.UniqueViolation)
         );
 
-        Assert.That(await people.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 10, 5, 40, 50 }));
+        Assert.That(await people.InEmailOrder.KeysByIndexAsync("email"), Is.EqualTo(new[] { 10, 5, 40, 50 }));
         Assert.That(await people.ByAge.RebuildAsync() + await people.ByEmail.RebuildAsync(), Is.Zero);
     }
 

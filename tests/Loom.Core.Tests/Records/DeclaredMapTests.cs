@@ -25,15 +25,17 @@ internal sealed class DeclaredMapTests
         );
 
         await using Application next = await StartAsync(test.StartProcess(), Both);
-        long counted = await next.Users.Store.CommitAsync(async t =>
-            await t.Query(next.Users.ByAge.EqualTo(1)).CountAsync()
-        );
-        Assert.That(counted, Is.EqualTo(600), "the first query waits for the build");
+        long counted = await next.Users.Store.CommitAsync(async t => await t.Query(next.Users.WithAge(1)).CountAsync());
+        Assert.That(counted, Is.EqualTo(600), "a query is right before the build has ended too");
+        await UntilIndexesAsync(test.Store, "age built", "email built");
         for (int key = 0; key < 20; key++)
         {
             await old.Users.PutAsync(key, new User($"new{key}", 2));
-            Assert.That(await next.Users.ByEmail.EqualTo($"new{key}").KeysAsync(), Is.EqualTo(new[] { key }));
-            Assert.That(await next.Users.ByAge.EqualTo(1).CountAsync(), Is.EqualTo(599 - key));
+            Assert.That(
+                await next.Users.WithEmail($"new{key}").KeysOnceIndexedAsync("email"),
+                Is.EqualTo(new[] { key })
+            );
+            Assert.That(await next.Users.WithAge(1).CountAsync(), Is.EqualTo(599 - key));
         }
 
         Assert.That(() => old.Users.PutAsync(1, new User("u599", 1)), Refused(LoomErrorCode.UniqueViolation));
@@ -48,7 +50,7 @@ internal sealed class DeclaredMapTests
         await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), Both);
         await using Application next = await StartAsync(test.StartProcess(), users =>
-            users.ByEmail = users.AddIndex(name, user => user.Email!.ToLowerInvariant(), unique: true)
+            users.AddIndex(name, user => user.Email!.ToLowerInvariant(), unique: true)
         );
         for (int i = 0; i < 20; i++)
         {
@@ -59,7 +61,7 @@ internal sealed class DeclaredMapTests
             );
         }
 
-        List<LoomRecord<int, User>> all = await old.Users.All().ToListAsync();
+        List<LoomRecord<int, User>> all = await old.Users.WithKeys().ToListAsync();
         Assert.That(all, Has.Count.EqualTo(20));
         await next.Users.Store.CommitAsync(t =>
         {
@@ -69,7 +71,7 @@ internal sealed class DeclaredMapTests
 
         await next.DisposeAsync();
         await old.Users.PutAsync(100, new User("Bob", 1));
-        Assert.That(await old.Users.ByEmail.EqualTo("Ann0").KeysAsync(), Is.EqualTo([all[1].Key]));
+        Assert.That(await old.Users.WithEmail("Ann0").KeysOnceIndexedAsync("email"), Is.EqualTo([all[1].Key]));
     }
 
     [Test]
@@ -88,7 +90,10 @@ internal sealed class DeclaredMapTests
 
         await using Application next = await StartAsync(test.StartProcess(), users => users.Remove("email"));
         await next.Users.PutAsync(2, new User("bob", 2));
-        Assert.That(await old.Users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1, 2 }));
+        Assert.That(
+            await old.Users.OrderBy(user => user.Email).KeysOnceIndexedAsync("email"),
+            Is.EqualTo(new[] { 1, 2 })
+        );
 
         await UntilDroppedAsync(test, "age built");
 
@@ -113,14 +118,20 @@ internal sealed class DeclaredMapTests
 
         await using Application next = await StartAsync(test.StartProcess(), users =>
         {
-            users.ByEmail = users.AddIndex("email", user => user.Email!.ToLowerInvariant(), unique: true);
+            users.AddIndex("email", user => user.Email!.ToLowerInvariant(), unique: true);
             users.AddIndex("age", user => user.Age);
         });
         Assert.That(() => next.Users.PutAsync(2, new User("ANN", 1)), Refused(LoomErrorCode.UniqueViolation));
         await next.Users.PutAsync(2, new User("bob", 1));
         Assert.That(() => old.Users.PutAsync(3, new User("bob", 1)), Refused(LoomErrorCode.UniqueViolation));
-        Assert.That(await next.Users.ByEmail.EqualTo("ann").KeysAsync(), Is.EqualTo(new[] { 1 }));
-        Assert.That(await old.Users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 1, 2 }));
+        Assert.That(
+            await next.Users.Where(user => user.Email!.ToLowerInvariant() == "ann").KeysOnceIndexedAsync("email"),
+            Is.EqualTo(new[] { 1 })
+        );
+        Assert.That(
+            await old.Users.OrderBy(user => user.Email).KeysOnceIndexedAsync("email"),
+            Is.EqualTo(new[] { 1, 2 })
+        );
 
         await old.DisposeAsync();
         await UntilDroppedAsync(test, "age built", "email built");
@@ -144,20 +155,24 @@ internal sealed class DeclaredMapTests
     }
 
     [Test]
-    public async Task A_record_that_a_build_cannot_read_fails_each_query_until_it_is_put_again()
+    public async Task A_record_that_a_build_cannot_read_keeps_the_index_out_of_use_until_it_is_put_again()
     {
         await using SuiteStore test = new();
         await test.Store.PutAsync(RecordKey("users", 7), "no user");
         await using Application app = await StartAsync(test.StartProcess(), users =>
-            users.ByAge = users.AddIndex("length", user => user.Email!.Length)
+            users.AddIndex("length", user => user.Email!.Length)
         );
 
-        Assert.That(
-            () => app.Users.ByAge.All().KeysAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains(RecordKey("users", 7))
+        await app.Users.PutAsync(8, new User("bob", 1));
+        LoomQuery<int, User> threeLetters = app.Users.Where(user => user.Email!.Length == 3);
+        await Wait.UntilAsync(() => test.Store.Entries("users").Length == 2);
+        await Assert.ThatAsync(
+            () => threeLetters.KeysAsync(),
+            Refused(LoomErrorCode.UnreadableRecord).And.Message.Contains(RecordKey("users", 7))
         );
+        Assert.That(await threeLetters.Where((key, _) => key > 7).KeysAsync(), Is.EqualTo([8]));
         await app.Users.PutAsync(7, new User("ann", 1));
-        Assert.That(await app.Users.ByAge.EqualTo(3).KeysAsync(), Is.EqualTo([7]));
+        Assert.That(await threeLetters.KeysOnceIndexedAsync("length"), Is.EqualTo([7, 8]));
     }
 
     [Test]
@@ -176,7 +191,7 @@ internal sealed class DeclaredMapTests
             );
         }
 
-        Assert.That(await app.Users.ByEmail.EqualTo("ann").KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await app.Users.WithEmail("ann").KeysOnceIndexedAsync("email"), Is.EqualTo([1]));
     }
 
     [Test]
@@ -191,7 +206,11 @@ internal sealed class DeclaredMapTests
 
         await Wait.UntilAsync(async () =>
         {
-            await (onlyReads ? (Task)old.ByEmail.All().KeysAsync() : old.PutAsync(1, new User("ann", 2)));
+            await (
+                onlyReads
+                    ? (Task)old.OrderBy(user => user.Email).KeysByIndexAsync("email")
+                    : old.PutAsync(1, new User("ann", 2))
+            );
             await test.AdvanceAsync(TimeSpan.FromSeconds(5));
             return !IndexesOf(test.Store)[1].IsUnusedFor(IndexDefinitions.GracePeriod, test.Store.Time.GetUtcNow());
         });
@@ -219,7 +238,7 @@ internal sealed class DeclaredMapTests
     }
 
     [Test]
-    public async Task An_upgrade_that_changes_an_indexed_value_fails_only_the_queries_of_its_own_version()
+    public async Task An_upgrade_that_changes_an_indexed_value_takes_the_index_only_from_its_own_version()
     {
         await using SuiteStore test = new();
         await using Application old = await StartAsync(test.StartProcess(), Both);
@@ -232,8 +251,8 @@ internal sealed class DeclaredMapTests
         // The record lies in the middle of the map, where the start of a host does not look.
         await using Application next = await StartAsync(test.StartProcess(), Upgraded);
         await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is not null);
-        await Assert.ThatAsync(() => next.Users.ByAge.EqualTo(12).KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
-        Assert.That(await old.Users.ByAge.EqualTo(1).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await next.Users.WithAge(12).KeysPassingOverAsync("age"), Is.EqualTo([1]));
+        Assert.That(await old.Users.WithAge(1).KeysOnceIndexedAsync("age"), Is.EqualTo([1]));
 
         // A restart is not refused, although it would now find such a record at once.
         await old.Users.PutAsync(-150, new User("bob", 2));
@@ -242,7 +261,7 @@ internal sealed class DeclaredMapTests
         await next.Users.UpdateAsync(1, user => user);
         await Wait.UntilAsync(() => next.Users.Layout.Indexes.All.All(index => index.Mismatch is null));
         await Wait.UntilAsync(() => IndexesOf(test.Store)[0].Problem is null);
-        Assert.That(await next.Users.ByAge.EqualTo(12).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await next.Users.WithAge(12).KeysOnceIndexedAsync("age"), Is.EqualTo([1]));
 
         static void Upgraded(Users users)
         {
@@ -270,8 +289,8 @@ internal sealed class DeclaredMapTests
 
     private static void Both(Users users)
     {
-        users.ByEmail = users.AddIndex("email", user => user.Email, unique: true);
-        users.ByAge = users.AddIndex("age", user => user.Age);
+        users.AddIndex("email", user => user.Email, unique: true);
+        users.AddIndex("age", user => user.Age);
     }
 
     /// <summary>Moves the clock until the unused indexes are dropped, and these are left.</summary>

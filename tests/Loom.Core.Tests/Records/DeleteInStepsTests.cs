@@ -14,22 +14,22 @@ internal sealed class DeleteInStepsTests
     public async Task A_query_by_an_index_and_a_filter_deletes_only_its_matches()
     {
         LoomMap<int, User> users = SuiteStore.Open().Map<int, User>("users");
-        LoomIndex<string, int, User> byNotes = users.AddIndex("notes", user => user.Notes);
+        users.AddIndex("notes", user => user.Notes);
         await users.LoadAsync(
             Enumerable.Range(0, Count).Select(i => new User(null, i, i == 7 ? "older" : "old")),
             user => user.Age
         );
         List<long> totals = [];
 
-        long deleted = await byNotes
-            .EqualTo("old")
+        long deleted = await users
+            .Where(user => user.Notes == "old")
             .Where(user => user.Age % 1000 != 50)
             .DeleteInStepsAsync(new Reports(totals.Add));
 
         Assert.That(deleted, Is.EqualTo(Count - 3));
         Assert.That(totals, Is.Ordered.And.Count.GreaterThan(1).And.Contains(deleted));
-        Assert.That(await users.All().KeysAsync(), Is.EqualTo([7, 50, 1050]));
-        Assert.That(await byNotes.CountAsync(), Is.EqualTo(3));
+        Assert.That(await users.KeysAsync(), Is.EqualTo([7, 50, 1050]));
+        Assert.That(await users.OrderBy(user => user.Notes).KeysByIndexAsync("notes"), Is.EqualTo([50, 1050, 7]));
     }
 
     [Test]

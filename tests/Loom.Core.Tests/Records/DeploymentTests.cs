@@ -58,10 +58,7 @@ internal sealed class DeploymentTests
         }
 
         await DeployAsync(store, running, Build.WritesVersion2, Build.ReadsVersion2, Build.WritesVersion2);
-        Renamed[] all =
-        [
-            .. (await Second(store, keepsWriting: false).All().ToPageAsync(Keys)).Items.Select(one => one.Value),
-        ];
+        Renamed[] all = [.. (await Second(store, keepsWriting: false).ToPageAsync(Keys)).Items];
         Assert.That(all.Sum(one => one.Total), Is.EqualTo(updates));
         Assert.That(
             new[]
@@ -128,7 +125,7 @@ internal sealed class DeploymentTests
                 LoomRecord<int, T> old;
                 do
                 {
-                    old = (await map.All().ToPageAsync(Keys)).Items[key];
+                    old = (await map.WithKeys().ToPageAsync(Keys)).Items[key];
                 } while (await map.PutIfUnchangedAsync(key, count(old.Value), old.Revision) is null);
             }
         }

@@ -44,7 +44,7 @@ internal sealed class EverydayCallTests
             t.Put(people.Map, 10, new User("u20", 1));
             t.Put(people.Map, 20, new User("u10", 1));
         });
-        Assert.That(await people.ByEmail.LessThan("u30").KeysAsync(), Is.EqualTo(new[] { 20, 10 }));
+        Assert.That(await people.InEmailOrder.Take(2).KeysByIndexAsync("email"), Is.EqualTo([20, 10]));
 
         UniqueViolationException error = (
             await Assert.ThrowsAsync<UniqueViolationException>(() =>
@@ -87,11 +87,7 @@ internal sealed class EverydayCallTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<(string Tenant, int Id), User> map = new(store, "m");
-        LoomIndex<(string, string?), (string, int), User> byCode = map.AddIndex(
-            "code",
-            (key, user) => ValueTuple.Create(key.Tenant, user.Email),
-            unique: true
-        );
+        LoomIndex byCode = map.AddIndex("code", (key, user) => ValueTuple.Create(key.Tenant, user.Email), unique: true);
         await map.PutAsync(("acme", 1), new User(null, 1));
         await map.PutAsync(("acme", 2), new User(null, 1));
         await map.PutAsync(("acme", 3), new User("x", 1));
@@ -105,44 +101,45 @@ internal sealed class EverydayCallTests
     public async Task A_filter_comes_before_the_page_is_cut([Values] bool byIndex)
     {
         ILoomStore store = SuiteStore.Open();
-        (LoomMap<int, int> map, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 700);
-        LoomQuery<int, int> query = (byIndex ? byValue.All() : map.All())
-            .Descending()
-            .Where(n => n % 100 == 50)
-            .Where(n => n > 100);
+        (LoomMap<int, int> map, LoomQuery<int, int> byValue) = await NumbersAsync(store, 700);
+        LoomQuery<int, int> query = (byIndex ? byValue : map).Reverse().Where(n => n % 100 == 50).Where(n => n > 100);
 
-        LoomPage<int, int> first = await query.ToPageAsync(3);
-        LoomPage<int, int> last = await query.ToPageAsync(3, first.NextCursor);
+        Page<LoomRecord<int, int>> first = await query.WithKeys().ToPageAsync(3);
+        Page<LoomRecord<int, int>> last = await query.WithKeys().ToPageAsync(3, first.NextCursor);
         Assert.That(
             first.Items.Concat(last.Items).Select(one => one.Key),
             Is.EqualTo(new[] { 650, 550, 450, 350, 250, 150 })
         );
         Assert.That(last.NextCursor, Is.Null);
+        Assert.That((await query.ExplainAsync()).IndexName, Is.EqualTo(byIndex ? "value" : null));
         Assert.That(await query.CountAsync(), Is.EqualTo(6));
-        Assert.That(await query.DeleteAsync(), Is.EqualTo(6));
-        Assert.That(await byValue.CountAsync(), Is.EqualTo(694));
+        Assert.That(await query.ExecuteDeleteAsync(), Is.EqualTo(6));
+        Assert.That(store.Entries("numbers"), Has.Length.EqualTo(694));
     }
 
     [Test]
     public async Task An_article_goes_with_all_its_comments_or_not_at_all()
     {
         ILoomStore store = SuiteStore.Open();
-        (LoomMap<int, int> comments, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 300);
+        (LoomMap<int, int> comments, LoomQuery<int, int> byValue) = await NumbersAsync(store, 300);
         Task DeleteAsync(bool fails) =>
             store.CommitAsync(async t =>
             {
                 t.Put(comments, 1000, 5);
-                Assert.That(await t.Query(byValue.LessThan(130)).DeleteAsync(), Is.EqualTo(131));
-                Assert.That(await t.Query(comments.GreaterThanOrEqualTo(200)).DeleteAsync(), Is.EqualTo(100));
+                Assert.That(await t.Query(comments.Where(n => n < 130)).ExecuteDeleteAsync(), Is.EqualTo(131));
+                Assert.That(
+                    await t.Query(comments.Where((key, _) => key >= 200)).ExecuteDeleteAsync(),
+                    Is.EqualTo(100)
+                );
                 t.Put(comments, 250, 7);
-                Assert.That(await byValue.CountAsync(), Is.EqualTo(71));
+                Assert.That(await byValue.CountAsync(n => n >= 0), Is.EqualTo(71));
                 t.Insert(comments, fails ? 150 : 2000, 0);
             });
 
         Assert.That(() => DeleteAsync(fails: true), Refused(LoomErrorCode.RecordExists));
-        Assert.That(await byValue.CountAsync(), Is.EqualTo(300));
+        Assert.That(await byValue.CountAsync(n => n >= 0), Is.EqualTo(300));
         await DeleteAsync(fails: false);
-        Assert.That(await byValue.LessThan(131).KeysAsync(), Is.EqualTo(new[] { 2000, 250, 130 }));
+        Assert.That(await byValue.Where(n => n < 131).KeysByIndexAsync("value"), Is.EqualTo(new[] { 2000, 250, 130 }));
         Assert.That(store.Entries("numbers"), Has.Length.EqualTo(72));
     }
 
@@ -158,9 +155,9 @@ internal sealed class EverydayCallTests
         Assert.That(store.Entries("people"), Has.Length.EqualTo(2000));
 
         LoomMap<int, int[]> articles = new(store, "articles");
-        LoomIndex<int, int, int[]> byTag = articles.AddListIndex("tag", tags => tags);
+        articles.AddListIndex("tag", tags => tags);
         await articles.PutAsync(1, [.. Enumerable.Range(0, 1000)]);
-        Assert.That(await byTag.CountAsync(), Is.EqualTo(1000));
+        Assert.That(store.Entries("articles"), Has.Length.EqualTo(1000));
         Assert.That(
             () => articles.PutAsync(1, [.. Enumerable.Range(0, 10_000)]),
             Refused(LoomErrorCode.RequestTooLarge).And.Message.Contains("60,000")
@@ -173,15 +170,15 @@ internal sealed class EverydayCallTests
     )
     {
         ILoomStore store = SuiteStore.Open();
-        (LoomMap<int, int> map, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 300);
+        (LoomMap<int, int> map, LoomQuery<int, int> byValue) = await NumbersAsync(store, 300);
         int seen = await store.CommitAsync(async t =>
         {
             IAsyncEnumerable<int> values = way switch
             {
-                "query" => Values(t.Query(byValue.All())),
-                "ambient" => Values(byValue.All()),
-                "keys" => Values(map.All()),
-                _ => Values(store.ListAsync<int>("numbers/r/")),
+                "query" => t.Query(byValue).AsAsyncEnumerable(),
+                "ambient" => byValue.AsAsyncEnumerable(),
+                "keys" => map.AsAsyncEnumerable(),
+                _ => store.ListAsync<int>("numbers/r/").Select(record => record.Value),
             };
             int count = 0;
             await foreach (int value in values)
@@ -195,14 +192,6 @@ internal sealed class EverydayCallTests
             return count;
         });
         Assert.That(seen, Is.EqualTo(300));
-
-        static async IAsyncEnumerable<int> Values<TKey>(IAsyncEnumerable<LoomRecord<TKey, int>> records)
-        {
-            await foreach (LoomRecord<TKey, int> record in records)
-            {
-                yield return record.Value;
-            }
-        }
     }
 
     [Test]
@@ -212,7 +201,7 @@ internal sealed class EverydayCallTests
     )
     {
         ILoomStore store = SuiteStore.Open();
-        (LoomMap<int, int> map, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 12_000);
+        (LoomMap<int, int> map, LoomQuery<int, int> byValue) = await NumbersAsync(store, 12_000);
         Task ChangeAsync(int key) =>
             change switch
             {
@@ -223,11 +212,11 @@ internal sealed class EverydayCallTests
             };
 
         Assert.That(
-            await RunsAsync(async () => await byValue.CountAsync(), 11_000),
+            await RunsAsync(async () => await byValue.CountAsync(n => n >= 0), 11_000),
             Is.EqualTo(change is "insert" or "delete" ? 2 : 1)
         );
         Assert.That(
-            await RunsAsync(async () => await byValue.All().SumAsync(n => (long)n), 11_500),
+            await RunsAsync(async () => await byValue.SumAsync(n => (long)n), 11_500),
             Is.EqualTo(change == "none" ? 1 : 2)
         );
 
@@ -247,12 +236,12 @@ internal sealed class EverydayCallTests
     public async Task A_long_transaction_wins_against_a_steady_writer()
     {
         ILoomStore store = SuiteStore.Open();
-        (LoomMap<int, int> map, LoomIndex<int, int, int> byValue) = await NumbersAsync(store, 100);
+        (LoomMap<int, int> map, LoomQuery<int, int> byValue) = await NumbersAsync(store, 100);
         Task write = Task.CompletedTask;
         int runs = 0;
         await store.CommitAsync(async t =>
         {
-            t.Put("sum", await byValue.All().SumAsync(n => n));
+            t.Put("sum", await byValue.SumAsync(n => n));
 
             // This store applies a write at once, unless it holds it back. So without that, every run loses.
             Outside(() =>
@@ -341,7 +330,7 @@ internal sealed class EverydayCallTests
         int runs = 0;
         await store.CommitAsync(async t =>
         {
-            t.Put("sum", await people.ByAge.All().SumAsync(user => user.Age));
+            t.Put("sum", await people.WithAge(1).SumAsync(user => user.Age));
             Outside(() => runs++ == 0 ? people.Map.DeleteAsync(10) : Task.CompletedTask);
         });
 
@@ -358,14 +347,14 @@ internal sealed class EverydayCallTests
     }
 
     /// <summary>Each key from 0 on has itself as its value.</summary>
-    private static async Task<(LoomMap<int, int> Map, LoomIndex<int, int, int> ByValue)> NumbersAsync(
+    private static async Task<(LoomMap<int, int> Map, LoomQuery<int, int> ByValue)> NumbersAsync(
         ILoomStore store,
         int count
     )
     {
         LoomMap<int, int> map = new(store, "numbers");
-        LoomIndex<int, int, int> byValue = map.AddIndex("value", n => n);
+        map.AddIndex("value", n => n);
         await store.CommitAsync(t => Enumerable.Range(0, count).ToList().ForEach(key => t.Put(map, key, key)));
-        return (map, byValue);
+        return (map, map.OrderBy(n => n));
     }
 }

@@ -17,7 +17,7 @@ internal sealed class EverydayMistakeTests
         const int FirstThatReturnsIt = 7;
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, Item> seats = store.Map<int, Item>("seats");
-        LoomIndex<string, int, Item> byState = seats.AddIndex("state", seat => seat.Name);
+        seats.AddIndex("state", seat => seat.Name);
         await seats.PutAsync(1, new("held", 1));
         await seats.PutAsync(2, new("held", 2), TimeSpan.FromMinutes(10));
         Func<LoomTransaction, Task>[] reads =
@@ -25,13 +25,13 @@ internal sealed class EverydayMistakeTests
             async _ => await seats.CountAsync(),
             async t => await t.RangeAsync(new(KeyRange.Prefix("seats/r/")) { CountOnly = true }),
             async t => await t.RangeAsync(new(KeyRange.Prefix("seats/r/")) { Limit = 1 }),
-            async _ => await seats.All().Where(seat => seat.Count > 0).CountAsync(),
-            async _ => await byState.All().SumAsync(seat => seat.Count),
-            async _ => await seats.All().FirstOrDefaultAsync(),
-            async _ => await byState.All().Where(seat => seat.Count != 2).KeysAsync(),
-            async _ => await byState.All().KeysAsync(),
-            async _ => await seats.All().ToPageAsync(2),
-            async _ => await seats.GetAsync(await seats.All().MaxAsync(seat => seat.Count) ?? 0),
+            async _ => await seats.Where(seat => seat.Count > 0).CountAsync(),
+            async _ => await seats.OrderBy(seat => seat.Name).SumAsync(seat => seat.Count),
+            async _ => await seats.FirstOrDefaultAsync(),
+            async _ => await seats.OrderBy(seat => seat.Name).Where(seat => seat.Count != 2).KeysAsync(),
+            async _ => await seats.OrderBy(seat => seat.Name).KeysAsync(),
+            async _ => await seats.ToPageAsync(2),
+            async _ => await seats.GetAsync(await seats.MaxAsync(seat => seat.Count)),
         ];
 
         await store.CommitAsync(async t =>

@@ -37,7 +37,7 @@ internal sealed class GroupQueryTests : HotKeyFixture
             {
                 int customer = 2 + (id % customers);
                 int sold = await t.GetAsync<int>("sold");
-                if (await t.Query(people.ByAge.EqualTo(customer)).CountAsync() >= 5)
+                if (await t.Query(people.WithAge(customer)).CountAsync() >= 5)
                 {
                     throw new OverflowException();
                 }
@@ -53,21 +53,21 @@ internal sealed class GroupQueryTests : HotKeyFixture
     {
         People people = await People.FillAsync(Store);
         long before = Hold();
-        Task<long>[] calls = [.. Enumerable.Range(100, Calls).Select(RegisterAsync)];
+        Task<int>[] calls = [.. Enumerable.Range(100, Calls).Select(RegisterAsync)];
         Held.SetResult();
 
         Assert.That(await Task.WhenAll(calls), Is.EquivalentTo(Enumerable.Range(6, Calls)));
         Assert.That(Node.Proposals - before, Is.LessThan(Calls / 3));
 
-        Task<long> RegisterAsync(int id) =>
+        Task<int> RegisterAsync(int id) =>
             Store.CommitAsync(async t =>
             {
-                if (await people.ByEmail.EqualTo($"u{id}").FirstOrDefaultAsync() is null)
+                if (await people.WithEmail($"u{id}").FirstOrDefaultAsync() is null)
                 {
                     t.Put(people.Map, id, new User($"u{id}", 1));
                 }
 
-                return await t.Query(usesIndex ? people.ByAge.EqualTo(1) : people.Map.All()).CountAsync();
+                return await t.Query(usesIndex ? people.WithAge(1) : people.Map).CountAsync();
             });
     }
 
@@ -81,11 +81,11 @@ internal sealed class GroupQueryTests : HotKeyFixture
         bool hasRivalWritten = false;
         Hold();
         Task[] earlier = [AddAsync(1), AddAsync(2)];
-        Task<long> counter = Store.CommitAsync(async t =>
+        Task<int> counter = Store.CommitAsync(async t =>
         {
             int n = await t.UpdateAsync<int>("n", old => old + 1);
             t.Put(people.Map, 10, new User(null, 2));
-            long seen = await t.Query(people.ByAge.EqualTo(1)).CountAsync();
+            int seen = await t.Query(people.WithAge(1)).CountAsync();
             if (n == 4 && !hasRivalWritten)
             {
                 hasRivalWritten = true;
@@ -112,8 +112,8 @@ internal sealed class GroupQueryTests : HotKeyFixture
     public async Task No_run_counts_records_that_an_earlier_call_has_deleted_as_a_range([Values] bool usesIndex)
     {
         People people = await People.FillAsync(Store);
-        LoomQuery<int, User> query = usesIndex ? people.ByAge.All() : people.Map.All();
-        HashSet<(int Number, long Count)> seen = [];
+        LoomQuery<int, User> query = usesIndex ? people.Map.Where(user => user.Age >= 0) : people.Map;
+        HashSet<(int Number, int Count)> seen = [];
         Hold();
         Task[] calls =
         [
@@ -121,7 +121,7 @@ internal sealed class GroupQueryTests : HotKeyFixture
             Store.CommitAsync(async t =>
             {
                 await t.UpdateAsync<int>("n", old => old + 1);
-                await t.Query(people.Map.InRange(10, 30)).DeleteAsync();
+                await t.Query(people.Map.KeysFrom(10, 30)).ExecuteDeleteAsync();
             }),
             Store.CommitAsync(async t =>
                 seen.Add((await t.UpdateAsync<int>("n", old => old + 1), await t.Query(query).CountAsync()))
@@ -130,7 +130,7 @@ internal sealed class GroupQueryTests : HotKeyFixture
         Held.SetResult();
 
         await Task.WhenAll(calls);
-        Assert.That(seen, Is.EquivalentTo([(2, 5L), (4, 3L)]));
+        Assert.That(seen, Is.EquivalentTo([(2, 5), (4, 3)]));
     }
 
     // Without a rival, no condition may have to reject what a function has seen: it never sees a state that did not exist.

@@ -170,8 +170,8 @@ internal sealed class GroupTests : HotKeyFixture
                 {
                     "bytes" => (await t.GetAsync(people.Map.Layout.KeyOf(people.Map.Layout.IdOf(10))))!.ModRevision,
                     "plain record" => people.Map.GetRecord(10)!.Revision,
-                    "list" => (await people.Map.InRange(10, 11).ToPageAsync(1)).Items[0].Revision,
-                    "index" => (await people.ByAge.EqualTo(age).ToPageAsync(1)).Items.SingleOrDefault()?.Revision,
+                    "list" => (await people.Map.KeysFrom(10, 11).WithKeys().ToPageAsync(1)).Items[0].Revision,
+                    "index" => (await people.WithAge(age).WithKeys().ToPageAsync(1)).Items.SingleOrDefault()?.Revision,
                     _ => (await t.GetRecordAsync(people.Map, 10))!.Revision,
                 };
             }

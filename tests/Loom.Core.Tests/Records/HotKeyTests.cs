@@ -179,7 +179,7 @@ internal sealed class HotKeyTests : HotKeyFixture
         await Task.WhenAll([.. early, .. late]);
         Assert.That(async () => await taken, Refused(LoomErrorCode.UniqueViolation));
         Assert.That(people.Map.Get(10), Is.EqualTo(new User("new", 102)));
-        Assert.That(await people.ByAge.EqualTo(102).KeysAsync(), Is.EqualTo([10]));
+        Assert.That(await people.WithAge(102).KeysByIndexAsync("age"), Is.EqualTo([10]));
         Assert.That(Store.Entries("people"), Has.Length.EqualTo(10));
         Assert.That(
             Node.Proposals - before,

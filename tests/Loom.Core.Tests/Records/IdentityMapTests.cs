@@ -15,7 +15,6 @@ internal sealed class IdentityMapTests
     private ILoomStore store = null!;
 #pragma warning restore NUnit1032
     private LoomMap<int, Account> accounts = null!;
-    private LoomIndex<string, int, Account> byOwner = null!;
 
     [Test]
     public async Task Parallel_changes_of_one_object_all_count()
@@ -126,8 +125,8 @@ internal sealed class IdentityMapTests
                 await store.Map<int, Account>("accounts").GetAsync(1),
                 (await accounts.GetRecordAsync(1))!.Value,
                 (await accounts.GetManyAsync([1, 2]))[1],
-                (await accounts.All().FirstOrDefaultAsync())!.Value,
-                (await t.Query(byOwner.EqualTo("ann")).ToPageAsync(5)).Items[0].Value,
+                await accounts.FirstAsync(),
+                (await t.Query(accounts.Where(one => one.Owner == "ann")).ToPageAsync(5)).Items[0],
                 await t.UpdateAsync(accounts, 1, account => account),
                 store is ILoomLocalStore ? accounts.Get(1) : first,
                 await t.GetAsync(accounts, 1),
@@ -167,9 +166,9 @@ internal sealed class IdentityMapTests
         await store.CommitAsync(async t =>
         {
             (await t.GetAsync(accounts, 1))!.Balance++;
-            Assert.That((await accounts.All().AtRevision(old).FirstOrDefaultAsync())!.Value.Balance, Is.EqualTo(1));
+            Assert.That((await accounts.AtRevision(old).FirstAsync()).Balance, Is.EqualTo(1));
             (await t.GetAsync(accounts, 2))!.Balance++;
-            await t.Query(accounts.All()).DeleteAsync();
+            await t.Query(accounts).ExecuteDeleteAsync();
             Assert.That(await t.GetAsync(accounts, 1), Is.Null);
 
             Assert.That(await t.GetAsync<int>("n"), Is.Zero);
@@ -184,7 +183,7 @@ internal sealed class IdentityMapTests
         await OpenAsync();
         await store.CommitAsync(async t =>
         {
-            await foreach (LoomRecord<int, Account> payer in t.Query(accounts.All()))
+            await foreach (LoomRecord<int, Account> payer in t.Query(accounts).WithKeys())
             {
                 payer.Value.Balance--;
                 t.Put(accounts, payer.Key, payer.Value);
@@ -347,7 +346,7 @@ internal sealed class IdentityMapTests
         [
             async t => (await t.GetAsync(accounts, 1))!.Balance--,
             async _ => (await accounts.GetAsync(1))!.Notes.Add("late"),
-            async t => (await t.Query(byOwner.All()).ToListAsync())[1].Value.Balance--,
+            async t => (await t.Query(accounts.OrderBy(one => one.Owner)).ToListAsync())[1].Balance--,
             async t => (await t.UpdateAsync(accounts, 1, account => account))!.Balance--,
             t =>
             {
@@ -460,10 +459,9 @@ internal sealed class IdentityMapTests
             () =>
                 store.CommitAsync(async t =>
                 {
-                    List<LoomRecord<int, Item>> first = await items.All().ToListAsync();
+                    List<LoomRecord<int, Item>> first = await items.WithKeys().ToListAsync();
                     kept = await items
-                        .All()
-                        .Select(one => one.Value)
+                        .AsAsyncEnumerable()
                         .CountAsync(one => ReferenceEquals(one, first[one.Count].Value));
                     t.Put(items, Count - 1, new("from", 0));
                     t.Put(items, Count - 1, new("to", 0));
@@ -482,7 +480,7 @@ internal sealed class IdentityMapTests
     {
         store = SuiteStore.Open();
         accounts = store.Map<int, Account>("accounts");
-        byOwner = accounts.AddIndex("owner", account => account.Owner);
+        accounts.AddIndex("owner", account => account.Owner);
         await accounts.PutAsync(1, new() { Balance = 100 });
         await accounts.PutAsync(2, new() { Balance = 100 });
     }

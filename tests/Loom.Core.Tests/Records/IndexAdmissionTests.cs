@@ -44,11 +44,11 @@ internal sealed class IndexAdmissionTests
 
         await using (Application updating = await StartAsync(test.StartProcess(), InMonths))
         {
-            await updating.Users.All().UpdateInStepsAsync(old => old);
+            await updating.Users.UpdateInStepsAsync(old => old);
         }
 
         await using Application next = await StartAsync(test.StartProcess(), (Action<Users>)InMonths + ByAge);
-        Assert.That(await next.Users.ByAge.EqualTo(12).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await next.Users.WithAge(12).KeysOnceIndexedAsync("age"), Is.EqualTo([1]));
     }
 
     [Test]
@@ -65,7 +65,7 @@ internal sealed class IndexAdmissionTests
         await old.PutAsync(200, new("ann", 1));
 
         await using Application next = await StartAsync(test.StartProcess(), ByEmail);
-        Assert.That(await next.Users.ByEmail.EqualTo("ann").KeysAsync(), Is.EqualTo([200]));
+        Assert.That(await next.Users.WithEmail("ann").KeysOnceIndexedAsync("email"), Is.EqualTo([200]));
     }
 
     [Test]
@@ -87,7 +87,7 @@ internal sealed class IndexAdmissionTests
         await using Application restarted = await StartAsync(test.StartProcess(), ByEmail);
 
         await restarted.Users.DeleteAsync(2);
-        Assert.That(await rolledBack.Users.ByEmail.All().KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await rolledBack.Users.OrderBy(user => user.Email).KeysOnceIndexedAsync("email"), Is.EqualTo([1]));
     }
 
     [Test]
@@ -109,7 +109,7 @@ internal sealed class IndexAdmissionTests
 
         await using Application next = await StartAsync(test.StartProcess(), ByAge);
         await next.Users.PutAsync(1, new("ann", 1));
-        Assert.That(await next.Users.ByAge.EqualTo(1).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await next.Users.WithAge(1).KeysOnceIndexedAsync("age"), Is.EqualTo([1]));
     }
 
     [Test]
@@ -137,13 +137,16 @@ internal sealed class IndexAdmissionTests
 
         using IHost reading = HostOf(reader, ByAge);
         await reading.StartAsync();
-        Assert.That(await reading.Services.GetRequiredService<Users>().ByAge.EqualTo(1).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(
+            await reading.Services.GetRequiredService<Users>().WithAge(1).KeysOnceIndexedAsync("age"),
+            Is.EqualTo([1])
+        );
         await Task.WhenAll(reading.StopAsync(), writing.StopAsync());
     }
 
     [Test]
     [Needs(Need.OwnStore)]
-    public async Task The_leader_and_the_host_log_an_index_whose_queries_all_fail()
+    public async Task The_leader_and_the_host_log_an_index_that_no_query_can_use()
     {
         using WarningLines leader = new();
         using WarningLines application = new();
@@ -180,8 +183,12 @@ internal sealed class IndexAdmissionTests
         Addresses addresses = host.Services.GetRequiredService<Addresses>();
         Users all = host.Services.GetRequiredService<Users>();
         await all.PutAsync(1, new("Anna", 1));
-        Assert.That(await addresses.ByEmail.EqualTo("anna").KeysAsync(), Is.EqualTo([1]));
-        Assert.That((await all.ByEmail.EqualTo("Anna").FirstOrDefaultAsync())?.Value, Is.EqualTo(new User("Anna", 1)));
+        Assert.That(
+            await addresses.Where(one => one.Email!.ToLowerInvariant() == "anna").KeysOnceIndexedAsync("email"),
+            Is.EqualTo([1])
+        );
+        Assert.That(await all.WithEmail("Anna").KeysOnceIndexedAsync("email"), Is.EqualTo([1]));
+        Assert.That(await all.WithEmail("Anna").SingleAsync(), Is.EqualTo(new User("Anna", 1)));
         await host.StopAsync();
         Assert.That(
             test.Store.RawKeys().Where(key => key.EndsWith("/.dropped", StringComparison.Ordinal)),
@@ -189,9 +196,9 @@ internal sealed class IndexAdmissionTests
         );
     }
 
-    private static void ByAge(Users users) => users.ByAge = users.AddIndex("age", user => user.Age);
+    private static void ByAge(Users users) => users.AddIndex("age", user => user.Age);
 
-    private static void ByEmail(Users users) => users.ByEmail = users.AddIndex("email", user => user.Email);
+    private static void ByEmail(Users users) => users.AddIndex("email", user => user.Email);
 
     private static void InMonths(Users users)
     {
@@ -241,10 +248,8 @@ internal sealed class IndexAdmissionTests
         public Addresses(ILoomStore store)
             : base(store, "users")
         {
-            ByEmail = AddIndex("email", address => address.Email!.ToLowerInvariant());
+            AddIndex("email", address => address.Email!.ToLowerInvariant());
             RemoveIndex("age");
         }
-
-        public LoomIndex<string, int, Address> ByEmail { get; }
     }
 }

@@ -99,30 +99,58 @@ internal sealed class IndexModelTests
             Action[] optional =
             [
                 () => Add("age", age),
-                () => Indexes.Add(("years", AddListIndex("years", one => one.Years), one => one.Years)),
+                () =>
+                    Indexes.Add(
+                        new(
+                            "years",
+                            AddListIndex("years", one => one.Years),
+                            one => one.Years,
+                            text => Where(one => one.Years.Contains(text)),
+                            Sorted: null
+                        )
+                    ),
                 () => Add("even", one => one.Years.Count == 0 || one.Years.Count == 2 ? "yes" : null),
             ];
             Array.ForEach([.. optional.Where(_ => random.Next(2) == 0)], add => add());
         }
 
-        public List<(
-            string Name,
-            LoomIndex<string, int, T> Index,
-            Func<T, IEnumerable<string?>> Select
-        )> Indexes { get; } = [];
+        public List<DrawnIndex<T>> Indexes { get; } = [];
 
         private void Add(string name, Expression<Func<T, string?>> select, bool unique = false)
         {
             Func<T, string?> compiled = select.Compile();
-            Indexes.Add((name, AddIndex(name, select, unique), one => [compiled(one)]));
+            Expression<Func<int, T, string?>> withKey = Expression.Lambda<Func<int, T, string?>>(
+                select.Body,
+                Expression.Parameter(typeof(int)),
+                select.Parameters[0]
+            );
+            Indexes.Add(
+                new(
+                    name,
+                    AddIndex(name, select, unique),
+                    one => [compiled(one)],
+                    text => this.WhereEqual(withKey, text),
+                    OrderBy(select)
+                )
+            );
         }
     }
+
+    /// <summary>An index, its values in C#, and the queries that it serves. A list has no order to sort by.</summary>
+    internal sealed record DrawnIndex<T>(
+        string Name,
+        LoomIndex Index,
+        Func<T, IEnumerable<string?>> Select,
+        Func<string, LoomQuery<int, T>> Having,
+        LoomQuery<int, T>? Sorted
+    );
 
     private sealed class Model<T>(LoomTestCluster cluster, Func<string?, int, T> make)
         where T : IPerson
     {
         private const int Keys = 12;
         private const int Steps = 120;
+        private const string NullEntry = "\u0001";
 
         private int compared;
 
@@ -185,18 +213,24 @@ internal sealed class IndexModelTests
                     .. from record in store.Range(KeyRange.Prefix("m/r/")).KeyValues
                     let value = LoomSerializer.Json<T>().Deserialize(record.Value)
                     from index in map.Indexes
-                    from text in index.Select(value).OfType<string>()
-                    select $"{index.Name}={text}",
+                    from text in index.Select(value)
+                    select $"{index.Name}={text ?? NullEntry}",
                 ];
             await Wait.UntilAsync(
                 () => store.Entries("m").Order().SequenceEqual(Expected().Order()),
                 () => $"the entries {string.Join(' ', store.Entries("m"))} to be {string.Join(' ', Expected().Order())}"
             );
+            foreach (DrawnIndex<T> index in map.Indexes)
+            {
+                await index.Having("2").KeysOnceIndexedAsync(index.Name);
+                await (index.Sorted ?? index.Having("0")).KeysByIndexAsync(index.Name);
+            }
+
             await CompareAsync(store, map);
             await mirror.EqualsAsync(map);
             Assert.That(compared, Is.GreaterThan(Steps / 4), "most queries have succeeded");
 
-            await map.All().DeleteAsync();
+            await map.ExecuteDeleteAsync();
             Assert.That(store.Entries("m"), Is.Empty);
             await StopAsync(last);
         }
@@ -236,15 +270,15 @@ internal sealed class IndexModelTests
             int key = random.Next(Keys);
             int other = (key + 1 + random.Next(Keys - 1)) % Keys;
             T value = make(random.Next(20) is < 16 and var n ? $"e{n}" : null, random.Next(4));
-            LoomIndex<string, int, T> index = map.Indexes[random.Next(map.Indexes.Count)].Index;
+            DrawnIndex<T> index = map.Indexes[random.Next(map.Indexes.Count)];
             return random.Next(10) switch
             {
                 0 => map.DeleteAsync(key),
                 1 => map.InsertAsync(key, value),
                 2 => map.PutAsync(key, value, TimeSpan.FromSeconds(3)),
                 3 => map.UpdateAsync(key, old => old is null ? value : make(old.Email, value.Years.Count)),
-                4 => index.EqualTo("2").DeleteAsync(),
-                5 => index.RebuildAsync(),
+                4 => index.Having("2").ExecuteDeleteAsync(),
+                5 => index.Index.RebuildAsync(),
                 6 => store.CommitAsync(async t =>
                 {
                     IReadOnlyDictionary<int, T> both = await map.GetManyAsync([key, other]);
@@ -297,8 +331,6 @@ internal sealed class IndexModelTests
 
         private async Task CompareAsync(ILoomStore store, Drawn<T> map)
         {
-            // This waits for the builds, which a query at a revision does not.
-            await Task.WhenAll(map.Indexes.Select(one => one.Index.CountAsync().AsTask()));
             await CompareAsync(map, await store.ReadBarrierAsync());
             Interlocked.Increment(ref compared);
         }
@@ -306,35 +338,43 @@ internal sealed class IndexModelTests
         private static async Task CompareAsync(Drawn<T> map, Revision? at)
         {
             LoomQuery<int, T> At(LoomQuery<int, T> query) => at is { } revision ? query.AtRevision(revision) : query;
-            IReadOnlyList<LoomRecord<int, T>> all = (await At(map.All()).ToPageAsync(100)).Items;
+            IReadOnlyList<LoomRecord<int, T>> all = (await At(map).WithKeys().ToPageAsync(100)).Items;
             string[] emails = [.. all.Select(record => record.Value.Email).OfType<string>()];
             RequireSame(emails.Distinct().Count(), emails.Length, "unique emails");
-            RequireSame(all.Count, await At(map.All()).CountAsync(), "records");
-            foreach (
-                (string name, LoomIndex<string, int, T> index, Func<T, IEnumerable<string?>> select) in map.Indexes
-            )
+            RequireSame(all.Count, await At(map).CountAsync(), "records");
+            foreach (DrawnIndex<T> index in map.Indexes)
             {
-                int[] expected =
-                [
-                    .. all.SelectMany(record =>
-                            select(record.Value).OfType<string>().Select(text => (text, record.Key))
-                        )
-                        .OrderBy(one => one.text, StringComparer.Ordinal)
-                        .Select(one => one.Key),
-                ];
-                RequireSame(string.Join(' ', expected), string.Join(' ', await At(index.All()).KeysAsync()), name);
-                RequireSame(
-                    string.Join(' ', expected.Reverse()),
-                    string.Join(' ', await At(index.All().Descending()).KeysAsync()),
-                    name
-                );
-                RequireSame(expected.Length, await At(index.All()).CountAsync(), name);
-                RequireSame(
-                    all.Count(record => select(record.Value).Contains("2")),
-                    await At(index.EqualTo("2")).CountAsync(),
-                    name
-                );
+                foreach (
+                    string text in all.SelectMany(record => index.Select(record.Value))
+                        .OfType<string>()
+                        .Append("2")
+                        .Distinct()
+                )
+                {
+                    int[] having =
+                    [
+                        .. all.Where(record => index.Select(record.Value).Contains(text)).Select(record => record.Key),
+                    ];
+                    await RequireKeysAsync(having, At(index.Having(text)), index.Name);
+                }
+
+                if (index.Sorted is { } sorted)
+                {
+                    int[] expected =
+                    [
+                        .. all.OrderBy(record => index.Select(record.Value).Single(), StringComparer.Ordinal)
+                            .Select(record => record.Key),
+                    ];
+                    await RequireKeysAsync(expected, At(sorted), index.Name);
+                    await RequireKeysAsync([.. expected.Reverse()], At(sorted.Reverse()), index.Name);
+                }
             }
+        }
+
+        private static async Task RequireKeysAsync(int[] expected, LoomQuery<int, T> query, string what)
+        {
+            RequireSame(string.Join(' ', expected), string.Join(' ', await query.KeysAsync()), what);
+            RequireSame(expected.Length, await query.CountAsync(), what);
         }
 
         /// <summary>NUnit would also count a failure in a run of a transaction that is then repeated.</summary>

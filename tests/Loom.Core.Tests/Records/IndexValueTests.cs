@@ -17,9 +17,9 @@ internal sealed class IndexValueTests
     {
         decimal[] sizes = [1e-28m, 0.09m, 0.1m, 1m, 1.0000000000000000000000000001m, 9.99m, 10m, decimal.MaxValue];
         await RequireOrderAsync([.. sizes.Select(size => -size).Order(), 0m, .. sizes]);
-        await RequireOrderAsync([DateTime.MinValue, Noon.AddTicks(-1).ToLocalTime(), Noon, DateTime.MaxValue]);
+        await RequireOrderAsync([DateTime.MinValue, Noon.AddTicks(-1), Noon, DateTime.MaxValue]);
         await RequireOrderAsync([
-            .. from text in new[] { "", null, "\0", "\u0001", "a" }
+            .. from text in new[] { null, "", "\0", "\u0001", "a" }
             from number in new int?[] { null, -1, 0 }
             select (text, number),
         ]);
@@ -32,7 +32,7 @@ internal sealed class IndexValueTests
         LoomMap<string, Lists> map = new(store, "m");
         DateTime unspecified = DateTime.SpecifyKind(Noon, DateTimeKind.Unspecified);
         map.AddListIndex("d", lists => lists.Sizes);
-        LoomIndex<(DateTime, string?), string, Lists> byTime = map.AddListIndex("t", lists => lists.Times);
+        map.AddListIndex("t", lists => lists.Times);
         await map.PutAsync(
             "k",
             new(
@@ -49,7 +49,11 @@ internal sealed class IndexValueTests
             "t=2026-01-01T12:00:00.0000000Z",
         ];
         Assert.That(store.Entries("m"), Is.EqualTo(expected));
-        Assert.That(await byTime.WithLeadingParts(Noon, null).KeysAsync(), Is.EqualTo(new[] { "k" }));
+        Assert.That(
+            await map.Where(lists => lists.Times.Any(one => one.Item1 == Noon && one.Item2 == null))
+                .KeysByIndexAsync("t"),
+            Is.EqualTo(new[] { "k" })
+        );
     }
 
     [Test]
@@ -58,7 +62,7 @@ internal sealed class IndexValueTests
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, string?[]> map = new(store, "m");
         await new LoomMap<int, string?[]>(store, "m").PutAsync(1, ["a", "b", null, "a"]);
-        LoomIndex<string, int, string?[]> byTag = map.AddListIndex("tag", tags => tags, unique: true);
+        LoomIndex byTag = map.AddListIndex("tag", tags => tags, unique: true);
         Assert.That(await byTag.RebuildAsync(), Is.EqualTo(1));
         Assert.That(async () => await map.PutAsync(2, ["c", "b"]), Refused(LoomErrorCode.UniqueViolation));
 
@@ -67,7 +71,9 @@ internal sealed class IndexValueTests
             t.Put(map, 1, ["a", "d"]);
             t.Put(map, 2, ["c", "b"]);
         });
-        Assert.That(await byTag.All().KeysAsync(), Is.EqualTo(new[] { 1, 2, 2, 1 }));
+        Assert.That(store.Entries("m"), Is.EqualTo(["tag=a", "tag=b", "tag=c", "tag=d"]));
+        Assert.That(await map.Where(tags => tags.Contains("b")).KeysByIndexAsync("tag"), Is.EqualTo([2]));
+        Assert.That(await map.Where(tags => tags.Contains("d")).KeysByIndexAsync("tag"), Is.EqualTo([1]));
         await map.PutAsync(1, []);
         await map.DeleteAsync(2);
         Assert.That(store.Entries("m"), Is.Empty);
@@ -77,7 +83,7 @@ internal sealed class IndexValueTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, TBy> map = new(store, "m");
-        LoomIndex<TBy, int, TBy> index = map.AddIndex("by", value => value);
+        map.AddIndex("by", value => value);
 
         // The keys have the opposite order, so equal entries would show.
         for (int i = 0; i < ordered.Length; i++)
@@ -85,10 +91,16 @@ internal sealed class IndexValueTests
             await map.PutAsync(-i, ordered[i]);
         }
 
-        Assert.That(await index.All().KeysAsync(), Is.EqualTo(Enumerable.Range(0, ordered.Length).Select(i => -i)));
+        Assert.That(
+            await map.OrderBy(value => value).KeysByIndexAsync("by"),
+            Is.EqualTo(Enumerable.Range(0, ordered.Length).Select(i => -i))
+        );
         for (int i = 0; i < ordered.Length; i++)
         {
-            Assert.That(await index.EqualTo(ordered[i]).KeysAsync(), Is.EqualTo(new[] { -i }));
+            Assert.That(
+                await map.WhereEqual((_, value) => value, ordered[i]).KeysByIndexAsync("by"),
+                Is.EqualTo(new[] { -i })
+            );
         }
     }
 

@@ -43,10 +43,16 @@ internal sealed class IndexedTypeChangeTests
         await old.PutAsync(3, OldState.Failed);
         await next.PutAsync(4, NewState.Sending);
 
-        Assert.That(await next.ByState.EqualTo(NewState.Failed).KeysAsync(), Is.EqualTo([1, 2, 3]));
-        Assert.That(await next.ByState.All().KeysAsync(), Is.EqualTo([4, 1, 2, 3]));
+        Assert.That(
+            await next.Where(state => state == NewState.Failed).KeysOnceIndexedAsync("state"),
+            Is.EqualTo([1, 2, 3])
+        );
+        Assert.That(await next.OrderBy(state => state).KeysAsync(), Is.EqualTo([4, 1, 2, 3]));
         await newHost.StopAsync();
-        Assert.That(await old.ByState.EqualTo(OldState.Failed).KeysAsync(), Is.EqualTo([1, 2, 3]));
+        Assert.That(
+            await old.Where(state => state == OldState.Failed).KeysByIndexAsync("state"),
+            Is.EqualTo([1, 2, 3])
+        );
         await oldHost.StopAsync();
 
         async Task<IHost> StartAsync<TState>()
@@ -61,16 +67,19 @@ internal sealed class IndexedTypeChangeTests
         }
     }
 
-    [TestCase("Failed", "00000000000000000001")]
-    [TestCase("failed", "00000000000000000001")]
-    [TestCase("1", "00000000000000000001")]
-    [TestCase("Sending", "?Sending")]
+    [TestCase("Failed", "FAILED")]
+    [TestCase("failed", "FAILED")]
+    [TestCase("1", "1")]
+    [TestCase("Sending", "SENDING")]
     public void A_name_that_the_enum_lacks_equals_no_member(string stored, string indexed)
     {
         IndexValues values = new Mails<OldState>(SuiteStore.Open())
             .Layout.Indexes.All[0]
-            .Evaluate("", JsonElement.Parse($"\"{stored}\""));
-        Assert.That(values.Values.Select(KeyText.Of), Is.EqualTo([indexed]));
+            .Evaluate("", KeyText.Bytes($"\"{stored}\""));
+        Assert.That(
+            values.Values.Select(value => value.ToArray()),
+            Is.EqualTo([TextOrder.Encode(KeyText.Bytes(indexed))])
+        );
     }
 
     [Test]
@@ -79,12 +88,17 @@ internal sealed class IndexedTypeChangeTests
         ILoomStore store = SuiteStore.Open();
         await store.Map<int, Item>("m").PutAsync(1, new("eggs", 2));
         LoomMap<int, Grown> map = new(store, "m");
-        LoomIndex<(int, bool, NewState, string, int, decimal, string), int, Grown> index = map.AddIndex("all", x =>
+        LoomIndex index = map.AddIndex("all", x =>
             ValueTuple.Create(x.Size, x.IsActive, x.State, x.Note, x.Tags.Count, x.Price, x.Declared)
         );
         await index.RebuildAsync();
 
-        Assert.That(await index.EqualTo((3, true, NewState.Sending, "", 0, 0, "en")).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(
+            await map.Where(x => x.Size == 3 && x.IsActive && x.State == NewState.Sending && x.Note == "")
+                .Where(x => x.Tags.Count == 0 && x.Price == 0 && x.Declared == "en")
+                .KeysByIndexAsync("all"),
+            Is.EqualTo([1])
+        );
         Assert.That(await map.GetAsync(1), Has.Property("Size").EqualTo(3).And.Property("Declared").EqualTo("en"));
     }
 
@@ -96,19 +110,19 @@ internal sealed class IndexedTypeChangeTests
         dozens.AddIndex("count", item => item.Count, unique);
         await dozens.PutAsync(1, new("eggs", 2));
         LoomMap<int, Item> map = Pieces(store);
-        LoomIndex<int, int, Item> byCount = map.AddIndex("count", item => item.Count, unique);
+        LoomIndex byCount = map.AddIndex("count", item => item.Count, unique);
 
-        Assert.That(() => byCount.All().KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        LoomQuery<int, Item> twoDozen = map.Where(item => item.Count == 24);
+        Assert.That(await twoDozen.KeysPassingOverAsync("count"), Is.EqualTo([1]));
         Assert.That(
             () => byCount.RebuildAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt)
-                .And.Message.Contains("await map.All().UpdateInStepsAsync(record => record)")
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("await map.UpdateInStepsAsync(record => record)")
         );
-        Assert.That(() => byCount.EqualTo(24).KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        Assert.That(await twoDozen.KeysPassingOverAsync("count"), Is.EqualTo([1]));
 
-        await map.All().UpdateInStepsAsync(record => record);
+        await map.UpdateInStepsAsync(record => record);
         await byCount.RebuildAsync();
-        Assert.That(await byCount.EqualTo(24).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await twoDozen.KeysByIndexAsync("count"), Is.EqualTo([1]));
     }
 
     [Test]
@@ -123,14 +137,13 @@ internal sealed class IndexedTypeChangeTests
             () => between.UpdateAsync(1, old => old),
             Throws
                 .TypeOf<NotSupportedException>()
-                .With.Message.Contains("await map.All().UpdateInStepsAsync(record => record)")
+                .With.Message.Contains("await map.UpdateInStepsAsync(record => record)")
         );
 
-        await Pieces(store).All().UpdateInStepsAsync(record => record);
-        LoomIndex<int, int, Item> byCount = Pieces(store).AddIndex("count", item => item.Count);
-        await byCount.RebuildAsync();
-
-        Assert.That(await byCount.EqualTo(24).KeysAsync(), Is.EqualTo([1]));
+        await Pieces(store).UpdateInStepsAsync(record => record);
+        LoomMap<int, Item> map = Pieces(store);
+        await map.AddIndex("count", item => item.Count).RebuildAsync();
+        Assert.That(await map.Where(item => item.Count == 24).KeysByIndexAsync("count"), Is.EqualTo([1]));
     }
 
     [Test]
@@ -151,9 +164,9 @@ internal sealed class IndexedTypeChangeTests
         LoomMap<int, Titled> renamed = new(store, "names");
         renamed.SetVersion(2, (_, bytes) => LoomSerializer.Json<Titled>().Deserialize(bytes));
         renamed.KeepWritingVersion(1, LoomSerializer.Json<Item>(), item => new Item(item.Title, item.Count));
-        LoomIndex<string, int, Titled> byTitle = renamed.AddIndex("name", item => item.Title);
+        renamed.AddIndex("name", item => item.Title);
         await renamed.PutAsync(2, new("eggs", 3));
-        Assert.That(await byTitle.EqualTo("eggs").KeysAsync(), Is.EqualTo([1, 2]));
+        Assert.That(await renamed.Where(item => item.Title == "eggs").KeysByIndexAsync("name"), Is.EqualTo([1, 2]));
     }
 
     [Test]
@@ -194,11 +207,8 @@ internal sealed class IndexedTypeChangeTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, Animal> map = new(store, "m");
-        LoomIndex<string, int, Animal> byKind = map.AddIndex("kind", animal => animal.Kind);
-        Assert.That(
-            () => map.AddIndex("x", animal => ((Dog)animal).Kind),
-            Throws.TypeOf<NotSupportedException>().With.Message.Contains("property in Animal")
-        );
+        map.AddIndex("kind", animal => animal.Kind);
+
         await map.PutAsync(1, new Animal());
 
         Assert.That(
@@ -206,7 +216,11 @@ internal sealed class IndexedTypeChangeTests
             Throws.TypeOf<NotSupportedException>().With.Message.Contains("getter of Kind")
         );
         await store.CorrectAsync("m", 3, "{}");
-        Assert.That(() => byKind.EqualTo("any").KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        Assert.That((await map.GetAsync(3))!.Kind, Is.EqualTo("wrong"));
+        Assert.That(await map.Where(animal => animal.Kind == "wrong").KeysPassingOverAsync("kind"), Is.EqualTo([3]));
+
+        // A cast gives null for a record of another type.
+        Assert.That(await map.Where(animal => ((Dog)animal).Kind == null).KeysAsync(), Is.EqualTo([1, 3]));
     }
 
     [Test]
@@ -214,7 +228,7 @@ internal sealed class IndexedTypeChangeTests
     {
         ILoomStore store = SuiteStore.Open();
         await store.Map<int, Item>("m").PutAsync(1, new("eggs", 0));
-        LoomIndex<string, int, Shared> byName = store.Map<int, Shared>("m").AddIndex("name", item => item.Name);
+        LoomIndex byName = store.Map<int, Shared>("m").AddIndex("name", item => item.Name);
 
         Assert.That((await byName.RebuildAsync(), await byName.RebuildAsync()), Is.EqualTo((1, 0)));
     }
@@ -233,9 +247,7 @@ internal sealed class IndexedTypeChangeTests
     internal sealed class Mails<TState> : LoomMap<int, TState>
     {
         public Mails(ILoomStore store)
-            : base(store, "mails") => ByState = AddIndex("state", state => state);
-
-        public LoomIndex<TState, int, TState> ByState { get; }
+            : base(store, "mails") => AddIndex("state", state => state);
     }
 
     internal sealed record Titled([property: JsonPropertyName("Name")] string Title, int Count);

@@ -58,9 +58,9 @@ internal sealed class KeyTypeTests
 
         LoomMap<(Sku, CustomerId), int> map = new(store, "m");
         Assert.That(await map.GetAsync((new("apple"), new(42))), Is.EqualTo(7));
-        Assert.That(await map.WithLeadingParts(new Sku("apple")).CountAsync(), Is.EqualTo(1));
-        Assert.That(await map.StartsWith("app").CountAsync(), Is.EqualTo(1));
-        Assert.That(() => map.WithLeadingParts(new Code("apple")), Throws.ArgumentException);
+        Assert.That(await map.CountAsync(), Is.EqualTo(1));
+        Assert.That(await map.Where((key, _) => key.Item1 == new Sku("apple")).CountAsync(), Is.EqualTo(1));
+        Assert.That(await map.Where((key, _) => key.Item2.Value > 41).CountAsync(), Is.EqualTo(1));
         Assert.That(() => map.Get((default, new(42))), Throws.ArgumentException);
     }
 
@@ -95,7 +95,7 @@ internal sealed class KeyTypeTests
         );
 
         await map.PutAsync(local.ToUniversalTime(), 1);
-        DateTime key = (await map.All().KeysAsync()).Single();
+        DateTime key = (await map.KeysAsync()).Single();
         Assert.That((key, key.Kind), Is.EqualTo((Noon, DateTimeKind.Utc)));
     }
 
@@ -149,7 +149,7 @@ internal sealed class KeyTypeTests
         ILoomStore store = SuiteStore.Open();
         await new LoomMap<string, int>(store, "m").PutAsync(stored, 1);
         Assert.That(
-            async () => await new LoomMap<Code, int>(store, "m").All().KeysAsync(),
+            async () => await new LoomMap<Code, int>(store, "m").KeysAsync(),
             ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contains("as Code")
         );
     }
@@ -185,15 +185,16 @@ internal sealed class KeyTypeTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<TKey, int> map = new(store, "m");
-        LoomIndex<TKey, TKey, int> index = map.AddIndex("same", (key, _) => key, unique: true);
+        map.AddIndex("same", (key, _) => key, unique: true);
         for (int i = ordered.Length - 1; i >= 0; i--)
         {
             await map.PutAsync(ordered[i], i);
         }
 
-        Assert.That(await map.All().KeysAsync(), Is.EqualTo(ordered));
-        Assert.That(await index.All().KeysAsync(), Is.EqualTo(ordered));
-        Assert.That(await index.EqualTo(ordered[1]).KeysAsync(), Is.EqualTo(ordered[1..2]));
+        List<TKey> keys = await map.KeysAsync();
+        Assert.That(keys, Is.EqualTo(ordered));
+        Assert.That(store.Entries("m"), Has.Length.EqualTo(ordered.Length));
+        Assert.That(await map.WhereEqual((key, _) => key, keys[1]).KeysAsync(), Is.EqualTo(ordered[1..2]));
     }
 
     private static async Task RequireComparerAsync<TBy>(TBy[] values)
@@ -206,19 +207,33 @@ internal sealed class KeyTypeTests
                 new JsonSerializerOptions { NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals }
             )
         );
-        LoomIndex<TBy, int, TBy> index = map.AddIndex("by", value => value);
+        map.AddIndex("by", value => value);
         int[] keys = [.. Enumerable.Range(0, values.Length)];
         foreach (int key in keys)
         {
             await map.PutAsync(key, values[key]);
         }
 
-        Assert.That(await index.All().KeysAsync(), Is.EqualTo(keys.OrderBy(key => values[key])));
+        Assert.That(
+            await map.OrderBy(value => value).KeysByIndexAsync("by"),
+            Is.EqualTo(keys.OrderBy(key => values[key]))
+        );
         foreach (TBy value in values)
         {
+            // As in C#, NaN equals nothing, although it has its place in the order.
             IEnumerable<int> equal = keys.Where(key => Comparer<TBy>.Default.Compare(values[key], value) == 0);
-            Assert.That(await index.EqualTo(value).KeysAsync(), Is.EqualTo(equal), $"{value}");
+            LoomQuery<int, TBy> query = map.WhereEqual((_, one) => one, value);
+            if (IsNaN(value))
+            {
+                Assert.That(await query.KeysAsync(), Is.Empty);
+            }
+            else
+            {
+                Assert.That(await query.KeysByIndexAsync("by"), Is.EqualTo(equal), $"{value}");
+            }
         }
+
+        static bool IsNaN(object? value) => value is double.NaN or float.NaN or (double.NaN, _);
     }
 
     internal readonly record struct OrderId(Guid Value);

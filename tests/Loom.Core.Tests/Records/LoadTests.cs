@@ -15,13 +15,16 @@ internal sealed class LoadTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> users = store.Map<int, User>("users");
-        LoomIndex<string, int, User> byEmail = users.AddIndex("email", user => user.Email!, unique: true);
+        users.AddIndex("email", user => user.Email!, unique: true);
 
         long written = await users.LoadAsync([.. Users(2500), new User("last", 2500)], user => user.Age);
 
         Assert.That(written, Is.EqualTo(2501));
-        Assert.That(await byEmail.CountAsync(), Is.EqualTo(2501));
-        Assert.That(await byEmail.EqualTo("last").KeysAsync(), Is.EqualTo(new[] { 2500 }));
+        Assert.That(store.Entries("users"), Has.Length.EqualTo(2501));
+        Assert.That(
+            await users.Where(user => user.Email == "last").KeysByIndexAsync("email"),
+            Is.EqualTo(new[] { 2500 })
+        );
     }
 
     [Test]
@@ -107,7 +110,7 @@ internal sealed class LoadTests
             }
         });
 
-        Assert.That(await map.All().KeysAsync(), Is.EquivalentTo(model.Keys));
+        Assert.That(await map.KeysAsync(), Is.EquivalentTo(model.Keys));
     }
 
     private static IEnumerable<User> Users(int count) => Enumerable.Range(0, count).Select(i => new User($"u{i}", i));

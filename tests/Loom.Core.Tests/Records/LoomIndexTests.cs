@@ -25,18 +25,27 @@ internal sealed class LoomIndexTests
         Assert.That(store.Local().Status.Revision.Number, Is.GreaterThan(50));
         for (Revision at = new(1); at <= store.Local().Status.Revision; at = at.Next)
         {
-            IReadOnlyList<LoomRecord<int, User>> all = (await users.Map.All().AtRevision(at).ToPageAsync(100)).Items;
-            LoomRecord<int, User>[] mailed =
-            [
-                .. all.Where(r => r.Value.Email is not null).OrderBy(r => r.Value.Email, StringComparer.Ordinal),
-            ];
+            IReadOnlyList<LoomRecord<int, User>> all = (
+                await users.Map.AtRevision(at).WithKeys().ToPageAsync(100)
+            ).Items;
+            LoomQuery<int, User> byAge = users.Map.OrderBy(user => user.Age).AtRevision(at);
+            LoomQuery<int, User> byEmail = users.Map.OrderBy(user => user.Email).AtRevision(at);
+            Assert.That(await byAge.WithKeys().ToListAsync(), Is.EqualTo(all.OrderBy(r => r.Value.Age)));
             Assert.That(
-                (await users.ByAge.All().AtRevision(at).ToPageAsync(100)).Items,
-                Is.EqualTo(all.OrderBy(r => r.Value.Age))
+                await byEmail.WithKeys().ToListAsync(),
+                Is.EqualTo(all.OrderBy(r => r.Value.Email, StringComparer.Ordinal))
             );
-            Assert.That((await users.ByEmail.All().AtRevision(at).ToPageAsync(100)).Items, Is.EqualTo(mailed));
-            Assert.That(await users.ByAge.All().AtRevision(at).CountAsync(), Is.EqualTo(all.Count));
-            Assert.That(await users.ByEmail.All().AtRevision(at).CountAsync(), Is.EqualTo(mailed.Length));
+            if (all.Count > 0)
+            {
+                Assert.That(
+                    await byAge.ExplainAsync(),
+                    Has.Property("IndexName").EqualTo("age").And.Property("RecordsRead").EqualTo(all.Count)
+                );
+                Assert.That(
+                    await byEmail.ExplainAsync(),
+                    Has.Property("IndexName").EqualTo("email").And.Property("RecordsRead").EqualTo(all.Count)
+                );
+            }
         }
 
         for (int key = 0; key < 4; key++)
@@ -156,25 +165,28 @@ internal sealed class LoomIndexTests
     /// <summary>After a compaction, the query can return only the records that it has read in advance. So they can be counted.</summary>
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_query_of_an_index_holds_at_most_8_MiB_of_records()
+    public async Task A_query_of_an_index_holds_at_most_32_MiB_of_records()
     {
-        const int Records = 20;
+        const int Records = 80;
         const int RecordBytes = 512 << 10;
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, string> map = new(store, "m");
-        LoomIndex<int, int, string> byLength = map.AddIndex("length", value => value.Length);
+        map.AddIndex("length", value => value.Length);
         for (int key = 0; key < Records; key++)
         {
             await map.PutAsync(key, new string('x', RecordBytes - 2));
         }
 
-        Assert.That(await byLength.All().KeysAsync(), Is.EqualTo(Enumerable.Range(0, Records)));
+        Assert.That(
+            await map.OrderBy(value => value.Length).KeysByIndexAsync("length"),
+            Is.EqualTo(Enumerable.Range(0, Records))
+        );
 
         int held = 0;
         await Assert.ThatAsync(
             async () =>
             {
-                await foreach (LoomRecord<int, string> _ in byLength.All())
+                await foreach (string _ in map.OrderBy(value => value.Length))
                 {
                     held++;
                     await store.Local().Maintenance.CompactAsync(await store.PutAsync("other", held));
@@ -185,7 +197,7 @@ internal sealed class LoomIndexTests
                 .With.Property(nameof(LoomException.Code))
                 .EqualTo(LoomErrorCode.Compacted)
         );
-        Assert.That(held, Is.InRange(2, (8 << 20) / RecordBytes));
+        Assert.That(held, Is.InRange(2, ((32 << 20) / RecordBytes) + 1));
     }
 
     [Test]
@@ -259,8 +271,8 @@ internal sealed class LoomIndexTests
         await store.CorrectAsync("users", 1, """{"Notes":1}""");
         Assert.That(async () => await users.Map.UpdateAsync(1, old => old), Refused(LoomErrorCode.UnreadableRecord));
         await users.Map.PutAsync(1, new User("a", 1));
-        Assert.That(await users.ByAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }));
-        Assert.That(await users.ByAge.All().CountAsync(), Is.EqualTo(1));
+        Assert.That(await users.Map.OrderBy(user => user.Age).KeysByIndexAsync("age"), Is.EqualTo([1]));
+        Assert.That(store.Entries("users"), Has.Length.EqualTo(2));
     }
 
     /// <summary>The old server lacks a member of an enum. As a name it cannot read it.</summary>
@@ -338,14 +350,10 @@ internal sealed class LoomIndexTests
         public Users(ILoomStore store)
         {
             Map = new LoomMap<int, User>(store, "users");
-            ByEmail = Map.AddIndex("email", user => user.Email, unique: true);
-            ByAge = Map.AddIndex("age", user => user.Age);
+            Map.AddIndex("email", user => user.Email, unique: true);
+            Map.AddIndex("age", user => user.Age);
         }
 
         public LoomMap<int, User> Map { get; }
-
-        public LoomIndex<string, int, User> ByEmail { get; }
-
-        public LoomIndex<int, int, User> ByAge { get; }
     }
 }

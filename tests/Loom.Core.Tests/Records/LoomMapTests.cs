@@ -101,21 +101,27 @@ internal sealed class LoomMapTests
         }
 
         await new LoomMap<int, int>(store, "m/other").PutAsync(1, 100);
-        Assert.That(await map.WithLeadingParts("a").KeysAsync(), Is.EqualTo(keys[..2]));
-        Assert.That(await map.WithLeadingParts("a", 2).KeysAsync(), Is.EqualTo(keys[1..2]));
-        Assert.That(await map.StartsWith("a").KeysAsync(), Is.EqualTo(keys[..4]));
-        Assert.That(await map.GreaterThanOrEqualTo(keys[1]).KeysAsync(), Is.EqualTo(keys[1..]));
-        Assert.That(await map.LessThan(keys[1]).KeysAsync(), Is.EqualTo(keys[..1]));
-        Assert.That(await map.InRange(keys[1], keys[3]).KeysAsync(), Is.EqualTo(keys[1..3]));
-        Assert.That((await map.All().Descending().FirstOrDefaultAsync())!.Key, Is.EqualTo(keys[4]));
+        Assert.That(await map.Where((key, _) => key.Item1 == "a").KeysAsync(), Is.EqualTo(keys[..2]));
+        Assert.That(
+            await map.Where((key, _) => key.Item1 == "a" && key.Item2 == 2).KeysAsync(),
+            Is.EqualTo(keys[1..2])
+        );
+        Assert.That(await map.Where((key, _) => key.Item1.StartsWith('a')).KeysAsync(), Is.EqualTo(keys[..4]));
+        LoomQuery<(string, long), int> ofA = map.Where((key, _) => key.Item1 == "a");
+        Assert.That(await ofA.Where((key, _) => key.Item2 >= 2).KeysAsync(), Is.EqualTo(keys[1..2]));
+        Assert.That(await ofA.Where((key, _) => key.Item2 > 1).KeysAsync(), Is.EqualTo(keys[1..2]));
+        Assert.That(await ofA.Where((key, _) => key.Item2 < 2).KeysAsync(), Is.EqualTo(keys[..1]));
+        Assert.That(await ofA.Where((key, _) => key.Item2 <= 1).KeysAsync(), Is.EqualTo(keys[..1]));
+        Assert.That((await ofA.ExplainAsync()).RecordsRead, Is.EqualTo(2));
+        Assert.That((await map.Reverse().WithKeys().FirstOrDefaultAsync())!.Key, Is.EqualTo(keys[4]));
 
         Revision then = await store.ReadBarrierAsync();
         await map.PutAsync(("c", 0), 50);
-        LoomQuery<(string, long), int> old = map.All().AtRevision(then),
-            none = map.InRange(keys[3], keys[1]);
+        LoomQuery<(string, long), int> old = map.AtRevision(then),
+            none = ofA.Where((key, _) => key.Item2 >= 2 && key.Item2 < 1);
         Assert.That((await old.CountAsync(), await old.SumAsync(n => n)), Is.EqualTo((5, 4)));
         Assert.That((await old.MaxAsync(n => n), await old.MinAsync(n => n)), Is.EqualTo((2, -1)));
-        Assert.That((await none.CountAsync(), await none.MaxAsync(n => n)), Is.EqualTo((0L, (int?)null)));
+        Assert.That((await none.CountAsync(), await none.MaxAsync(n => (int?)n)), Is.EqualTo((0, (int?)null)));
         Assert.That(async () => await old.SumAsync(_ => int.MaxValue), Throws.TypeOf<OverflowException>());
     }
 
@@ -130,27 +136,29 @@ internal sealed class LoomMapTests
             await map.PutAsync(i, 1);
         }
 
-        LoomQuery<int, int> query = descending ? map.All().Descending() : map.All();
+        LoomQuery<int, int> query = descending ? map.Reverse() : map;
         int last = descending ? 0 : 299;
-        int sum = await query.SumAsync(n =>
-        {
-            map.PutAsync(last, 2).GetAwaiter().GetResult();
-            return n;
-        });
+        int sum = await query
+            .AsAsyncEnumerable()
+            .AggregateAsync(0, (total, n) =>
+            {
+                map.PutAsync(last, 2).GetAwaiter().GetResult();
+                return total + n;
+            });
         Assert.That(sum, Is.EqualTo(300));
 
-        LoomPage<int, int> first = await query.ToPageAsync(100);
+        Page<LoomRecord<int, int>> first = await query.WithKeys().ToPageAsync(100);
         await map.DeleteAsync(150);
         query = query.AtRevision(first.Revision);
-        LoomPage<int, int> second = await query.ToPageAsync(100, first.NextCursor);
-        LoomPage<int, int> third = await query.ToPageAsync(100, second.NextCursor);
+        Page<LoomRecord<int, int>> second = await query.WithKeys().ToPageAsync(100, first.NextCursor);
+        Page<LoomRecord<int, int>> third = await query.WithKeys().ToPageAsync(100, second.NextCursor);
         Assert.That(
             first.Items.Concat(second.Items).Concat(third.Items).Select(record => record.Key),
             Is.EqualTo(Enumerable.Range(0, 300).Select(i => descending ? 299 - i : i))
         );
         Assert.That((third.NextCursor, third.Revision), Is.EqualTo(((string?)null, first.Revision)));
 
-        Assert.That(async () => await map.InRange(120, 130).ToPageAsync(1, first.NextCursor), Throws.ArgumentException);
+        Assert.That(async () => await map.OrderBy(n => n).ToPageAsync(1, first.NextCursor), Throws.ArgumentException);
         Assert.That(async () => await query.ToPageAsync(1, "no cursor!"), Throws.ArgumentException);
         await store.Local().Maintenance.CompactAsync(store.Local().Status.Revision);
         Assert.That(async () => await query.ToPageAsync(1, first.NextCursor), Refused(LoomErrorCode.Compacted));
@@ -183,7 +191,7 @@ internal sealed class LoomMapTests
         Assert.That(() => packed.Get("j"), Refused(LoomErrorCode.UnreadableRecord));
         Assert.That(
             async () =>
-                await new LoomMap<int, Item>(store, "m", new LoomMapOptions { ChecksShape = false }).All().KeysAsync(),
+                await new LoomMap<int, Item>(store, "m", new LoomMapOptions { ChecksShape = false }).KeysAsync(),
             Refused(LoomErrorCode.UnreadableRecord)
         );
     }
@@ -288,13 +296,13 @@ internal sealed class LoomMapTests
         await store.PutAsync("secret", 1, TimeSpan.FromDays(1));
         ILoomReplica ann = store.As(LoomIdentity.FromUser("ann"));
         LoomMap<int, string> map = new(ann, "m");
-        LoomIndex<int, int, string> byLength = map.AddIndex("length", text => text.Length, unique: true);
+        LoomIndex byLength = map.AddIndex("length", text => text.Length, unique: true);
         map.SetVersion(2, (_, _) => "");
 
         await map.PutAsync(1, new string('x', 600), TimeSpan.FromDays(1));
         await ann.CommitAsync(t => t.Put(map, 2, "b"));
 
-        Assert.That(await byLength.All().KeysAsync(), Is.EqualTo(new[] { 2, 1 }));
+        Assert.That(await map.OrderBy(text => text.Length).KeysByIndexAsync("length"), Is.EqualTo(new[] { 2, 1 }));
         Assert.That((await byLength.RebuildAsync(), await map.DropIndexAsync("length")), Is.EqualTo((0, true)));
         Assert.That(
             async () => await ann.CommitAsync(t => t.Delete(new LoomMap<int, string>(ann, "m"), 2)),
@@ -312,8 +320,7 @@ internal sealed class LoomMapTests
         Assert.That(() => new LoomMap<double, int>(store, "m"), Throws.TypeOf<NotSupportedException>());
         Assert.That(() => new LoomMap<int, int>(store, "m/r"), Throws.ArgumentException);
         Assert.That(() => map.Get((1, null!)), Throws.ArgumentException);
-        Assert.That(() => map.WithLeadingParts("1"), Throws.ArgumentException);
-        Assert.That(() => map.StartsWith("1"), Throws.InvalidOperationException);
+        Assert.That(() => map.ThenBy(n => n), Throws.InvalidOperationException);
         await map.PutAsync((1, ""), 1);
         Assert.That(() => map.AddIndex("late", n => n), Throws.InvalidOperationException);
     }
@@ -323,20 +330,17 @@ internal sealed class LoomMapTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<TKey, int> map = new(store, "m");
-        LoomIndex<TKey, TKey, int> index = map.AddIndex("same", (key, _) => key);
+        map.AddIndex("same", (key, _) => key);
         for (int i = ordered.Length - 1; i >= 0; i--)
         {
             await map.PutAsync(ordered[i], i);
         }
 
-        Assert.That(await map.All().KeysAsync(), Is.EqualTo(ordered));
-        Assert.That(await index.All().KeysAsync(), Is.EqualTo(ordered));
+        Assert.That(await map.KeysAsync(), Is.EqualTo(ordered));
+        Assert.That(store.Entries("m"), Has.Length.EqualTo(ordered.Length));
         foreach (TKey key in ordered)
         {
-            Assert.That(
-                (await map.EqualTo(key).CountAsync(), await index.EqualTo(key).CountAsync()),
-                Is.EqualTo((1, 1))
-            );
+            Assert.That(await map.WhereEqual((one, _) => one, key).KeysAsync(), Is.EqualTo([key]));
         }
     }
 }

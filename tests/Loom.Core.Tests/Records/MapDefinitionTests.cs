@@ -40,7 +40,7 @@ internal sealed class MapDefinitionTests
     {
         ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, new User("bob", 1));
-        (_, LoomIndex<int, int, User> byAge) = Indexed(store);
+        (_, LoomIndex byAge) = Indexed(store);
         ILoomReplica script = BeforeFirstTransaction(store, async () => await byAge.RebuildAsync());
         if (way.EndsWith("delete", StringComparison.Ordinal))
         {
@@ -82,21 +82,18 @@ internal sealed class MapDefinitionTests
     }
 
     [Test]
-    public async Task Queries_fail_while_a_record_lacks_a_member_whose_default_is_not_known()
+    public async Task Queries_pass_over_an_index_while_a_record_lacks_a_member_whose_default_is_not_known()
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, WithToken> map = new(store, "m", new LoomMapOptions { ChecksShape = false });
-        LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token, unique: true);
+        LoomIndex byToken = map.AddIndex("token", user => user.Token, unique: true);
         await byToken.RebuildAsync();
         await Plain(store).PutAsync(1, Ann);
         Assert.That(() => byToken.RebuildAsync(), Refused(LoomErrorCode.IndexNotBuilt));
 
-        Assert.That(
-            () => byToken.EqualTo(Guid.Empty).KeysAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains(RecordKey("m", 1))
-        );
+        Assert.That(await map.OrderBy(user => user.Token).KeysPassingOverAsync("token"), Is.EqualTo([1]));
         await map.UpdateAsync(1, old => old);
-        Assert.That(await byToken.All().KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await map.OrderBy(user => user.Token).KeysByIndexAsync("token"), Is.EqualTo([1]));
     }
 
     [Test]
@@ -116,7 +113,7 @@ internal sealed class MapDefinitionTests
         );
         Assert.That(() => store.IncrementAsync(RecordKey("people", 2)), Refused(LoomErrorCode.OutdatedMap));
         Assert.That(() => people.Map.PutAsync(2, new User("bob", 2)), Refused(LoomErrorCode.UniqueViolation));
-        Assert.That(await people.ByEmail.EqualTo("bob").KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Assert.That(await people.WithEmail("bob").KeysByIndexAsync("email"), Is.EqualTo(new[] { 1 }));
     }
 
     [Test]
@@ -166,7 +163,7 @@ internal sealed class MapDefinitionTests
         ILoomStore store = SuiteStore.Open();
         await Plain(store)
             .LoadAsync(Enumerable.Range(0, inSteps ? 600 : 2).Select(age => new User("", age)), user => user.Age);
-        (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(store);
+        (LoomMap<int, User> map, LoomIndex byAge) = Indexed(store);
         await byAge.RebuildAsync();
         string fill = store.RawKeys("m/~fill/")[0];
 
@@ -179,7 +176,7 @@ internal sealed class MapDefinitionTests
         );
         Assert.That(store.RawKeys("m/"), Is.Empty);
         await map.PutAsync(1, Ann);
-        Assert.That(await byAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Assert.That(await map.OrderBy(user => user.Age).KeysByIndexAsync("age"), Is.EqualTo(new[] { 1 }));
     }
 
     [Test]
@@ -187,12 +184,12 @@ internal sealed class MapDefinitionTests
     {
         ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, Ann);
-        (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(store);
+        (LoomMap<int, User> map, LoomIndex byAge) = Indexed(store);
         string[] odd = [$"m/i/{map.Layout.Indexes.All[0].Id}/1\02", "m/~fill/", $"m/~fill/00/{1:d20}"];
         await store.CommitAsync(t => Array.ForEach(odd, key => t.Put(key, 1)));
 
         await byAge.RebuildAsync();
-        Assert.That(await byAge.All().KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await map.OrderBy(user => user.Age).KeysByIndexAsync("age"), Is.EqualTo([1]));
         await map.DeleteAsync(1);
         await map.DropIndexAsync("age");
 
@@ -200,7 +197,7 @@ internal sealed class MapDefinitionTests
     }
 
     [Test]
-    public async Task A_query_is_one_call_and_its_cursor_holds_no_key()
+    public async Task A_query_is_one_call_and_its_cursor_does_not_name_the_map()
     {
         ILoomStore store = SuiteStore.Open();
         await People.FillAsync(store);
@@ -211,7 +208,7 @@ internal sealed class MapDefinitionTests
         await people.Map.GetAsync(30);
         calls.Clear();
 
-        LoomPage<int, User> page = await people.ByAge.All().Descending().ToPageAsync(3);
+        Page<LoomRecord<int, User>> page = await people.InAgeOrder.Reverse().WithKeys().ToPageAsync(3);
 
         Assert.That(calls, Is.EqualTo([nameof(store.RangeAsync)]));
         Assert.That(page.Items[2], Is.EqualTo(await people.Map.GetRecordAsync(30)));
@@ -228,10 +225,13 @@ internal sealed class MapDefinitionTests
         People people = await People.FillAsync(store);
         await store.CorrectAsync("people", 20, """{"Email":"u99","Age":2}""");
 
-        Assert.That(await people.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 10, 30, 40, 50, 20 }));
-        Assert.That(await people.ByEmail.All().Descending().KeysAsync(), Is.EqualTo(new[] { 20, 50, 40, 30, 10 }));
-        Assert.That(await people.ByEmail.EqualTo("u20").CountAsync(), Is.Zero);
-        Assert.That(await people.ByAge.EqualTo(1).CountAsync(), Is.EqualTo(4));
+        Assert.That(await people.InEmailOrder.KeysByIndexAsync("email"), Is.EqualTo(new[] { 10, 30, 40, 50, 20 }));
+        Assert.That(
+            await people.InEmailOrder.Reverse().KeysByIndexAsync("email"),
+            Is.EqualTo(new[] { 20, 50, 40, 30, 10 })
+        );
+        Assert.That(await people.WithEmail("u20").CountAsync(), Is.Zero);
+        Assert.That(await people.WithAge(1).CountAsync(), Is.EqualTo(4));
         Assert.That(() => people.Map.PutAsync(1, new User("u99", 1)), Refused(LoomErrorCode.UniqueViolation));
 
         await store.CorrectAsync("people", 30, """{"Email":"u98","Age":2}""");
@@ -245,8 +245,8 @@ internal sealed class MapDefinitionTests
         People people = await People.FillAsync(store);
         await store.CorrectAsync("people", 20, """{"Email":"u20","Notes":1}""");
 
-        Assert.That(() => people.ByEmail.EqualTo("u20").KeysAsync(), Refused(LoomErrorCode.UnreadableRecord));
-        Assert.That(await people.ByEmail.EqualTo("u10").KeysAsync(), Is.EqualTo(new[] { 10 }));
+        Assert.That(() => people.WithEmail("u20").KeysAsync(), Refused(LoomErrorCode.UnreadableRecord));
+        Assert.That(await people.WithEmail("u10").KeysByIndexAsync("email"), Is.EqualTo(new[] { 10 }));
         await people.Map.PutAsync(1, Ann);
     }
 
@@ -263,12 +263,9 @@ internal sealed class MapDefinitionTests
         await same.PutAsync(2, new User("Bob", 1));
 
         LoomMap<int, User> map = Plain(store);
-        LoomIndex<string, int, User> byEmail = map.AddIndex(
-            "email",
-            user => user.Email!.ToLowerInvariant(),
-            unique: true
-        );
-        Assert.That(() => byEmail.EqualTo("ann").KeysAsync(), Refused(LoomErrorCode.IndexNotBuilt));
+        LoomIndex byEmail = map.AddIndex("email", user => user.Email!.ToLowerInvariant(), unique: true);
+        LoomQuery<int, User> ann = map.Where(user => user.Email!.ToLowerInvariant() == "ann");
+        Assert.That(await ann.KeysPassingOverAsync("email"), Is.EqualTo([1]));
         Assert.That(
             () => map.PutAsync(3, Ann),
             Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("Lower(_.Email)")
@@ -276,6 +273,7 @@ internal sealed class MapDefinitionTests
 
         Assert.That(await byEmail.RebuildAsync(), Is.EqualTo(2));
         Assert.That(store.Entries("m"), Is.EqualTo(new[] { "email=ann", "email=bob" }));
+        Assert.That(await ann.KeysByIndexAsync("email"), Is.EqualTo([1]));
         Assert.That(() => map.PutAsync(3, Ann), Refused(LoomErrorCode.UniqueViolation));
     }
 
@@ -285,16 +283,16 @@ internal sealed class MapDefinitionTests
         ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, Ann);
         LoomMap<int, WithToken> map = new(store, "m", new LoomMapOptions { ChecksShape = false });
-        LoomIndex<Guid, int, WithToken> byToken = map.AddIndex("token", user => user.Token);
+        LoomIndex byToken = map.AddIndex("token", user => user.Token);
         Assert.That(
             () => byToken.RebuildAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt)
-                .And.Message.Contains("await map.All().UpdateInStepsAsync(record => record)")
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("await map.UpdateInStepsAsync(record => record)")
         );
 
-        await map.All().UpdateInStepsAsync(record => record);
+        await map.UpdateInStepsAsync(record => record);
         await byToken.RebuildAsync();
-        Assert.That(await byToken.EqualTo((await map.GetAsync(1))!.Token).KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Guid token = (await map.GetAsync(1))!.Token;
+        Assert.That(await map.Where(user => user.Token == token).KeysByIndexAsync("token"), Is.EqualTo(new[] { 1 }));
     }
 
     [Test]
@@ -315,12 +313,12 @@ internal sealed class MapDefinitionTests
             await Assert.ThrowsAsync<UniqueViolationException>(() => people.ByEmail.RebuildAsync())
         )!;
         Assert.That(error.Duplicates, Is.EqualTo(new[] { new[] { 0, 2, 5 }, [1, 4] }));
-        Assert.That(await people.ByEmail.EqualTo("b").KeysAsync(), Is.EqualTo(new[] { 1, 4 }));
+        Assert.That(await people.WithEmail("b").KeysByIndexAsync("email"), Is.EqualTo(new[] { 1, 4 }));
         Assert.That(() => people.Map.PutAsync(9, new User("b", 1)), Refused(LoomErrorCode.UniqueViolation));
 
         await people.Map.UpdateAsync(2, old => old! with { Age = 5 });
         await people.Map.UpdateAsync(2, old => old! with { Email = "d" });
-        await people.Map.GreaterThan(3).DeleteAsync();
+        await people.Map.Where((key, _) => key > 3).ExecuteDeleteAsync();
         Assert.That(await people.ByEmail.RebuildAsync(), Is.Zero);
     }
 
@@ -329,20 +327,18 @@ internal sealed class MapDefinitionTests
     {
         ILoomStore store = SuiteStore.Open();
         ILoomReplica slow = BeforeFirstTransaction(store, async () => await Plain(store).PutAsync(9, Ann));
-        (LoomMap<int, User> map, LoomIndex<int, int, User> byAge) = Indexed(slow);
-        Assert.That(await Indexed(store).ByAge.CountAsync(), Is.Zero, "an empty map needs no build");
+        (LoomMap<int, User> map, LoomIndex byAge) = Indexed(slow);
+        Assert.That(await Indexed(store).Map.OrderBy(user => user.Age).KeysAsync(), Is.Empty);
 
         Assert.That(
             () => commits ? slow.CommitAsync(t => t.Put(map, 1, Ann)) : map.PutAsync(1, Ann),
             Refused(LoomErrorCode.IndexNotBuilt)
         );
-        Assert.That(
-            async () => await byAge.CountAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("RebuildAsync")
-        );
+        Assert.That(await map.OrderBy(user => user.Age).KeysPassingOverAsync("age"), Is.EqualTo([9]));
+        Assert.That((await map.OrderBy(user => user.Age).ExplainAsync()).Advice, Does.Contain("RebuildAsync"));
         await byAge.RebuildAsync();
         await map.PutAsync(1, Ann);
-        Assert.That(await byAge.All().KeysAsync(), Is.EqualTo(new[] { 1, 9 }));
+        Assert.That(await map.OrderBy(user => user.Age).KeysByIndexAsync("age"), Is.EqualTo(new[] { 1, 9 }));
     }
 
     [Test]
@@ -386,7 +382,7 @@ internal sealed class MapDefinitionTests
 
     internal static LoomMap<int, User> Plain(ILoomStore store) => new(store, "m");
 
-    private static (LoomMap<int, User> Map, LoomIndex<int, int, User> ByAge) Indexed(ILoomStore store)
+    private static (LoomMap<int, User> Map, LoomIndex ByAge) Indexed(ILoomStore store)
     {
         LoomMap<int, User> map = Plain(store);
         return (map, map.AddIndex("age", user => user.Age));

@@ -19,14 +19,14 @@ internal sealed class MapVersionTests
         User months = years with { Age = 24 };
         Revision at = await Plain(store).PutAsync(1, years);
         LoomMap<int, User> map = Second(store);
-        LoomIndex<string, int, User> byEmail = map.AddIndex("email", user => user.Email);
+        LoomIndex byEmail = map.AddIndex("email", user => user.Email);
         await byEmail.RebuildAsync();
 
         User? inCommit = null;
         await store.CommitAsync(async t => inCommit = await t.GetAsync(map, 1));
         await using IAsyncEnumerator<LoomChangeSet<int, User>> watch = map.WatchAsync(at).GetAsyncEnumerator();
         await watch.MoveNextAsync();
-        User? indexed = (await byEmail.EqualTo("ann").FirstOrDefaultAsync())?.Value;
+        User? indexed = await map.FirstOrDefaultAsync(user => user.Email == "ann");
         Assert.That(
             new[] { await map.GetAsync(1), inCommit, watch.Current.Changes[0].Value, indexed },
             Is.All.EqualTo(months)
@@ -35,9 +35,9 @@ internal sealed class MapVersionTests
 
         await map.UpdateAsync(1, old => old! with { Age = old.Age + 1 });
         Assert.That((await map.GetAsync(1))!.Age, Is.EqualTo(25));
-        Assert.That(await byEmail.All().CountAsync(), Is.EqualTo(1));
+        Assert.That(await map.Where(user => user.Email == "ann").KeysByIndexAsync("email"), Is.EqualTo([1]));
         Assert.That(() => Plain(store).Get(1), Refused(LoomErrorCode.OutdatedMap).And.Message.Contains("version 2"));
-        Assert.That(async () => await Plain(store).All().KeysAsync(), Refused(LoomErrorCode.OutdatedMap));
+        Assert.That(async () => await Plain(store).KeysAsync(), Refused(LoomErrorCode.OutdatedMap));
     }
 
     /// <summary>The newer record comes after the old writer has made its transaction.</summary>
@@ -75,7 +75,7 @@ internal sealed class MapVersionTests
         });
         Assert.That(await Plain(store).DeleteAsync(4), Is.True);
 
-        Assert.That(await Second(store).All().SumAsync(user => user.Age), Is.EqualTo(12 + 24 + 36));
+        Assert.That(await Second(store).SumAsync(user => user.Age), Is.EqualTo(12 + 24 + 36));
         Assert.That(async () => await old.DeleteAsync(1), Refused(LoomErrorCode.OutdatedMap));
     }
 
@@ -116,7 +116,7 @@ internal sealed class MapVersionTests
         await store.PutAsync("m/r/00000000000000000001", """{"Email":null,"Age":1,"Unknown":7}""");
         await between.UpdateAsync(1, old => old! with { Age = old.Age + 12 });
         await between.PutAsync(2, new User(null, 36));
-        Assert.That(await Plain(store).All().SumAsync(user => user.Age), Is.EqualTo(2 + 3));
+        Assert.That(await Plain(store).SumAsync(user => user.Age), Is.EqualTo(2 + 3));
         Assert.That(store.Local().Get<string>("m/r/00000000000000000001"), Does.Contain("\"Unknown\":7"));
         Assert.That(
             async () => await between.PutAsync(2, new User(null, 37)),

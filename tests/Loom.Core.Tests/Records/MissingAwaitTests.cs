@@ -19,7 +19,7 @@ internal sealed class MissingAwaitTests
         Task commit = store.CommitAsync(t =>
         {
             t.Put("ann", -80);
-            forgotten = isQuery ? t.Query(store.Map<int, int>("m").All()).KeysAsync() : AddAsync(t, "bob", 80);
+            forgotten = isQuery ? t.Query(store.Map<int, int>("m")).KeysAsync() : AddAsync(t, "bob", 80);
         });
         await Assert.ThatAsync(() => commit, Throws.InvalidOperationException.With.Message.Contains("missing await"));
         store.Response.SetResult();

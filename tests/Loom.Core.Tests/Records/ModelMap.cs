@@ -7,16 +7,15 @@ internal sealed class ModelMap
 
     private readonly SortedDictionary<int, Post> model = [];
     private readonly LoomMap<int, Post> map;
-    private readonly LoomIndex<int, int, Post> byTopic;
-    private readonly LoomIndex<int, int, Post> byTag;
+
     private readonly int keys;
 
     private ModelMap(ILoomStore store, int keys)
     {
         this.keys = keys;
         map = new(store, "posts");
-        byTopic = map.AddIndex("topic", post => post.Topic);
-        byTag = map.AddListIndex("tag", post => post.Tags);
+        map.AddIndex("topic", post => post.Topic);
+        map.AddListIndex("tag", post => post.Tags);
     }
 
     public static async Task<ModelMap> FillAsync(ILoomStore store, int keys)
@@ -25,6 +24,8 @@ internal sealed class ModelMap
         Step[] puts = [.. Enumerable.Range(0, keys).Select(key => filled.Put(key, DrawPost(new Random(key))))];
         await store.CommitAsync(t => RunAsync(t, puts));
         _ = Replay(puts);
+        await filled.map.Where(post => post.Topic == 0).KeysByIndexAsync("topic");
+        await filled.map.Where(post => post.Tags.Contains(0)).KeysByIndexAsync("tag");
         return filled;
     }
 
@@ -57,12 +58,12 @@ internal sealed class ModelMap
             < 35 => Put(key, post, t => _ = t.UpdateAsync(map, key, _ => post)),
             < 42 => Write(t => t.Delete(map, key), () => model.Remove(key)),
             < 44 => Write(
-                t => _ = t.Query(query).DeleteAsync(),
+                t => _ = t.Query(query).ExecuteDeleteAsync(),
                 () => expected.ToList().ForEach(one => model.Remove(one))
             ),
             < 50 => new(async _ => string.Join(' ', await query.KeysAsync()), () => string.Join(' ', expected)),
             < 60 => new(
-                async _ => $"first {(await query.FirstOrDefaultAsync())?.Key ?? -1}",
+                async _ => $"first {(await query.WithKeys().FirstOrDefaultAsync())?.Key ?? -1}",
                 () => $"first {expected.FirstOrDefault(-1)}"
             ),
             _ => new(async t => $"count {await t.Query(query).CountAsync()}", () => $"count {expected.Count()}"),
@@ -109,20 +110,22 @@ internal sealed class ModelMap
     {
         int value = random.Next(Values);
         int key = random.Next(keys);
-        (LoomQuery<int, Post> query, IEnumerable<int> expected) = random.Next(3) switch
+        (LoomQuery<int, Post> query, IEnumerable<int> expected) = random.Next(4) switch
         {
-            0 => (byTopic.EqualTo(value), Find(value, value + 1, one => [one.Value.Topic])),
-            1 => (byTag.InRange(value, value + 2), Find(value, value + 2, one => one.Value.Tags)),
-            _ => (map.InRange(key, key + 8), Find(key, key + 8, one => [one.Key])),
+            0 => (map.Where(post => post.Topic == value), Find(value, value + 1, one => [one.Value.Topic])),
+            1 => (
+                map.Where(post => post.Tags.Any(tag => tag >= value && tag < value + 2)),
+                Find(value, value + 2, one => one.Value.Tags)
+            ),
+            2 => (map.Where(post => post.Tags.Contains(value)), Find(value, value + 1, one => one.Value.Tags)),
+            _ => (map.KeysFrom(key, key + 8), Find(key, key + 8, one => [one.Key])),
         };
-        return random.Next(2) == 0 ? (query, expected) : (query.Descending(), expected.Reverse());
+        return random.Next(2) == 0 ? (query, expected) : (query.Reverse(), expected.Reverse());
     }
 
     private IEnumerable<int> Find(int start, int end, Func<KeyValuePair<int, Post>, int[]> valuesOf) =>
         from record in model
-        from value in valuesOf(record).Distinct()
-        where value >= start && value < end
-        orderby value
+        where valuesOf(record).Any(value => value >= start && value < end)
         select record.Key;
 
     internal sealed record Post(int Topic, int[] Tags);

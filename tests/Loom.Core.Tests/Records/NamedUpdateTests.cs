@@ -67,7 +67,7 @@ internal sealed class NamedUpdateTests
         TaskCompletionSource waits = new();
 
         // The other caller commits the first step while this one builds it.
-        Task<long> waiting = numbers.All().UpdateInStepsAsync(Add, "add", new Reports(_ => waits.TrySetResult()));
+        Task<long> waiting = numbers.UpdateInStepsAsync(Add, "add", new Reports(_ => waits.TrySetResult()));
         await waits.Task.WaitAsync(Wait.Timeout);
         await AddAsync(other);
 
@@ -97,7 +97,7 @@ internal sealed class NamedUpdateTests
         LoomMap<int, int> numbers = await NumbersAsync(store, Count);
 
         await Assert.ThatAsync(
-            () => numbers.All().UpdateInStepsAsync(old => old + 1 + (0 / (old - 1050)), name: "add"),
+            () => numbers.UpdateInStepsAsync(old => old + 1 + (0 / (old - 1050)), name: "add"),
             Throws.TypeOf<OutcomeUnknownException>().With.Message.Contains("again with the same name")
         );
         Assert.That(
@@ -119,15 +119,15 @@ internal sealed class NamedUpdateTests
 
         // A call that has changed nothing does not bind the name.
         Assert.That(
-            () => numbers.All().UpdateInStepsAsync(old => 1 / old, name: "add"),
+            () => numbers.UpdateInStepsAsync(old => 1 / old, name: "add"),
             Refused(LoomErrorCode.InvalidRequest)
         );
-        await numbers.LessThan(2).UpdateInStepsAsync(old => old + 10, name: "add");
+        await numbers.Where((key, _) => key < 2).UpdateInStepsAsync(old => old + 10, name: "add");
         Assert.That(
-            () => numbers.GreaterThan(1).UpdateInStepsAsync(old => old + 10, name: "add"),
+            () => numbers.Where((key, _) => key > 1).UpdateInStepsAsync(old => old + 10, name: "add"),
             Throws.InvalidOperationException.With.Message.Contains("its own name")
         );
-        await numbers.GreaterThan(1).UpdateInStepsAsync(old => old + 10, name: "add-rest");
+        await numbers.Where((key, _) => key > 1).UpdateInStepsAsync(old => old + 10, name: "add-rest");
         Assert.That(await ValuesAsync(numbers), Is.EqualTo([10, 11, 12, 13]));
 
         Assert.That(await AddAsync(empty), Is.Zero);
@@ -161,7 +161,7 @@ internal sealed class NamedUpdateTests
         LoomMap<int, int> numbers = await NumbersAsync(cluster[follower], Count);
         cluster.CutDuringNextWrite(follower);
 
-        Task<long> update = numbers.All().UpdateInStepsAsync(old => old + 1, name);
+        Task<long> update = numbers.UpdateInStepsAsync(old => old + 1, name);
         await Wait.UntilAsync(() => cluster[cluster.Leader!].Map<int, int>("numbers").Get(0) == 1);
         await cluster.AdvanceAsync(TimeSpan.FromMinutes(1));
         cluster.Heal();
@@ -184,7 +184,7 @@ internal sealed class NamedUpdateTests
         int reports = 0;
         Reports restore = new(_ => Outside(() => reports++ == 0 ? RestoreAsync() : Task.CompletedTask));
 
-        Task update = numbers.All().UpdateInStepsAsync(old => old + 1, name, restore);
+        Task update = numbers.UpdateInStepsAsync(old => old + 1, name, restore);
         await update.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         Assert.That(update.Exception?.InnerException, name is null ? ErrorCode.Is(LoomErrorCode.NewEpoch) : Is.Null);
@@ -220,7 +220,7 @@ internal sealed class NamedUpdateTests
         LoomMap<int, int> map,
         IProgress<long>? progress = null,
         CancellationToken token = default
-    ) => map.All().UpdateInStepsAsync(old => old + 1, name: "add", progress, token);
+    ) => map.UpdateInStepsAsync(old => old + 1, name: "add", progress, token);
 
     private static async Task<UpdateState> StateAsync(ILoomStore store) =>
         UpdateState.Read((await store.GetAsync<byte[]>(Key))!)!;

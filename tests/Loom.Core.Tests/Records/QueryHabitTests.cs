@@ -13,7 +13,7 @@ internal sealed class QueryHabitTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> prices = store.Map<int, int>("prices");
-        LoomIndex<int, int, int> byPrice = prices.AddIndex("price", price => price);
+        prices.AddIndex("price", price => price);
         await store.CommitAsync(t => Enumerable.Range(0, 25).ToList().ForEach(key => t.Put(prices, key, key)));
 
         await store.CommitAsync(async t =>
@@ -22,7 +22,9 @@ internal sealed class QueryHabitTests
             string? cursor = null;
             do
             {
-                LoomPage<int, int> page = await t.Query(byPrice.All()).ToPageAsync(10, cursor);
+                Page<LoomRecord<int, int>> page = await t.Query(prices.OrderBy(price => price))
+                    .WithKeys()
+                    .ToPageAsync(10, cursor);
                 foreach (LoomRecord<int, int> record in page.Items.Where(one => one.Key % 5 == 0))
                 {
                     await t.UpdateAsync(prices, record.Key, _ => record.Value + 1000);
@@ -32,7 +34,7 @@ internal sealed class QueryHabitTests
             } while (cursor is not null);
         });
 
-        Assert.That(await prices.All().SumAsync(price => price), Is.EqualTo((25 * 26 / 2) + (6 * 1000)));
+        Assert.That(await prices.SumAsync(price => price), Is.EqualTo((25 * 26 / 2) + (6 * 1000)));
     }
 
     [Test]
@@ -42,8 +44,8 @@ internal sealed class QueryHabitTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, int> prices = store.Map<int, int>("prices");
-        LoomIndex<int, int, int> byPrice = prices.AddIndex("price", price => price);
-        LoomQuery<int, int> query = usesIndex ? byPrice.All() : prices.All();
+        prices.AddIndex("price", price => price);
+        LoomQuery<int, int> query = usesIndex ? prices.OrderBy(price => price) : prices;
         await prices.LoadAsync([1, 2, 3], price => price);
         string? cursor = (await query.ToPageAsync(1)).NextCursor;
         await prices.DeleteAsync(2);
@@ -51,13 +53,13 @@ internal sealed class QueryHabitTests
 
         await store.CommitAsync(async t =>
         {
-            foreach (LoomRecord<int, int> record in (await query.ToPageAsync(5, cursor)).Items)
+            foreach (LoomRecord<int, int> record in (await query.WithKeys().ToPageAsync(5, cursor)).Items)
             {
                 t.Put(prices, record.Key, record.Value + 100);
             }
         });
 
-        Assert.That((await prices.All().ToPageAsync(5)).Items.Select(record => record.Value), Is.EqualTo([1, 130]));
+        Assert.That((await prices.ToPageAsync(5)).Items, Is.EqualTo([1, 130]));
     }
 
     [Test]
@@ -65,12 +67,15 @@ internal sealed class QueryHabitTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, string> posts = store.Map<int, string>("posts");
-        LoomIndex<string, int, string> byState = posts.AddIndex("state", state => state);
+        if (byIndex)
+        {
+            posts.AddIndex("state", state => state);
+        }
+
         await Task.WhenAll(Enumerable.Range(1, 4).Select(id => posts.PutAsync(id, "public")));
-        LoomQuery<int, string> shown = byIndex
-            ? byState.EqualTo("public")
-            : posts.All().Where(state => state == "public");
-        LoomPage<int, string> first = await shown.ToPageAsync(1);
+        LoomQuery<int, string> shown = posts.Where(state => state == "public");
+        Assert.That((await shown.ExplainAsync()).IndexName, Is.EqualTo(byIndex ? "state" : null));
+        Page<string> first = await shown.ToPageAsync(1);
 
         await posts.DeleteAsync(2);
         await posts.PutAsync(3, "private");
@@ -80,7 +85,7 @@ internal sealed class QueryHabitTests
         Assert.That((await shown.ToPageAsync(1)).NextCursor, Is.EqualTo(first.NextCursor), "it holds no revision");
 
         async Task<int[]> NextKeysAsync(LoomQuery<int, string> query) =>
-            [.. (await query.ToPageAsync(5, first.NextCursor)).Items.Select(post => post.Key)];
+            [.. (await query.WithKeys().ToPageAsync(5, first.NextCursor)).Items.Select(post => post.Key)];
     }
 
     [Test]
@@ -90,11 +95,11 @@ internal sealed class QueryHabitTests
         LoomMap<int, int> map = store.Map<int, int>("m");
         await map.PutAsync(1, 1);
         await map.PutAsync(2, 2);
-        string? cursor = (await map.All().Descending().ToPageAsync(1)).NextCursor;
+        string? cursor = (await map.Reverse().ToPageAsync(1)).NextCursor;
 
-        await Assert.ThatAsync(async () => await map.All().ToPageAsync(1, cursor), Throws.ArgumentException);
-        Assert.That((await map.All().Descending().ToPageAsync(1, cursor)).Items[0].Key, Is.EqualTo(1));
-        Assert.That((await map.All().ToPageAsync(1, cursor: "")).Items[0].Key, Is.EqualTo(1), "empty is no cursor");
+        await Assert.ThatAsync(async () => await map.ToPageAsync(1, cursor), Throws.ArgumentException);
+        Assert.That((await map.Reverse().ToPageAsync(1, cursor)).Items[0], Is.EqualTo(1));
+        Assert.That((await map.ToPageAsync(1, cursor: "")).Items[0], Is.EqualTo(1), "empty is no cursor");
     }
 
     [Test]
@@ -110,29 +115,22 @@ internal sealed class QueryHabitTests
     }
 
     [Test]
-    public async Task The_advice_for_null_and_for_an_anonymous_type_works()
+    public async Task An_index_finds_null_and_the_advice_for_an_anonymous_type_works()
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, Loan> loans = store.Map<int, Loan>("loans");
-        LoomIndex<string, int, Loan> byReturn = loans.AddIndex("returned", loan => loan.Returned!);
-        Assert.That(
-            () => byReturn.EqualTo(null!),
-            Throws.ArgumentNullException.With.Message.Contains("Returned == null")
-        );
+        loans.AddIndex("returned", loan => loan.Returned!);
+
         Assert.That(
             () => loans.AddIndex("both", loan => new { loan.Title, loan.Returned }),
             Throws.TypeOf<NotSupportedException>().With.Message.Contains("one selector for each part")
         );
 
-        LoomIndex<bool, int, Loan> open = loans.AddIndex("open", loan => loan.Returned == null);
-        LoomIndex<(string, string?), int, Loan> both = loans.AddIndex(
-            "both",
-            loan => loan.Title,
-            loan => loan.Returned
-        );
+        loans.AddIndex("both", loan => loan.Title, loan => loan.Returned);
         await loans.PutAsync(1, new Loan());
-        Assert.That(await open.EqualTo(true).CountAsync(), Is.EqualTo(1));
-        Assert.That(await both.EqualTo(("t", null)).CountAsync(), Is.EqualTo(1));
+        LoomQuery<int, Loan> open = loans.Where(loan => loan.Returned == null);
+        Assert.That(await open.KeysByIndexAsync("returned"), Is.EqualTo([1]));
+        Assert.That(await open.Where(loan => loan.Title == "t").KeysByIndexAsync("both"), Is.EqualTo([1]));
     }
 
     [Test]
@@ -147,7 +145,7 @@ internal sealed class QueryHabitTests
             t => Task.Run(() => t.Put(map, 1, 2)),
             t => Task.Run(() => t.Put(map, 1, 2, TimeSpan.FromDays(1))),
             t => t.UpdateAsync(map, 1, old => old + 1),
-            t => t.Query(map.All()).DeleteAsync(),
+            t => t.Query(map).ExecuteDeleteAsync(),
             t => Task.Run(() => t.Delete(map, 1)),
         ];
         foreach (Func<LoomTransaction, Task> write in writes)

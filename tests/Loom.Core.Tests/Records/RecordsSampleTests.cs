@@ -13,7 +13,7 @@ namespace Loom.Core.Tests.Records;
 internal sealed partial class RecordsSampleTests
 {
     private const string RecordsPage = "docs/embed/records.md";
-    private const string IndexesPage = "docs/embed/indexes.md";
+
     private const string TransactionsPage = "docs/embed/transactions.md";
 
     private static readonly SampleConsole Console = new();
@@ -73,87 +73,6 @@ internal sealed partial class RecordsSampleTests
         LoomMap<Guid, Item> native = new(store, "items", LoomSerializer.Json(AppJson.Default.Item));
         LoomMap<(string Shop, int Shelf), Item> packed = new(store, "shelves", LoomSerializer.MessagePack<Item>());
         // end
-    }
-
-    [Test]
-    public async Task Indexes_find_count_and_refuse_records()
-    {
-        ILoomStore store = SuiteStore.Open();
-        Orders orders = new(store);
-
-        // sample: index-first
-        await orders.InsertAsync(1, new Order("ann", 12m, Invoice: "2026-001"));
-        await orders.InsertAsync(2, new Order("bob", 40m));
-        await orders.InsertAsync(3, new Order("ann", 150m));
-
-        await foreach (LoomRecord<long, Order> order in orders.ByCustomer.EqualTo("ann"))
-        {
-            Console.WriteLine($"order {order.Key} of ann: {order.Value.Total}");
-        }
-
-        LoomRecord<long, Order>? billed = await orders.ByInvoice.EqualTo("2026-001").FirstOrDefaultAsync();
-        Console.WriteLine($"invoice 2026-001 belongs to order {billed?.Key}");
-        // end
-        Console.AssertPageShows(IndexesPage, "index-first");
-
-        // sample: index-unique
-        try
-        {
-            await orders.UpdateAsync(2, old => old! with { Invoice = "2026-001" });
-        }
-        catch (UniqueViolationException taken)
-        {
-            Console.WriteLine($"refused by the index {taken.IndexName}");
-        }
-        // end
-        Console.AssertPageShows(IndexesPage, "index-unique");
-
-        // sample: index-pages
-        LoomQuery<long, Order> newestFirst = orders.All().Descending();
-        string? cursor = null;
-        do
-        {
-            LoomPage<long, Order> page = await newestFirst.ToPageAsync(limit: 2, cursor);
-            Console.WriteLine($"page: {string.Join(", ", page.Items.Select(order => order.Key))}");
-            cursor = page.NextCursor;
-        } while (cursor is not null);
-        // end
-        Console.AssertPageShows(IndexesPage, "index-pages");
-
-        // sample: index-sums
-        Revision now = await store.ReadBarrierAsync();
-        LoomQuery<long, Order> ofAnn = orders.ByCustomer.EqualTo("ann").AtRevision(now);
-
-        long count = await ofAnn.CountAsync();
-        decimal sum = await ofAnn.SumAsync(order => order.Total);
-        long large = await ofAnn.Where(order => order.Total > 100).CountAsync();
-        Console.WriteLine($"{count} orders, {sum} in total, {large} above 100");
-        // end
-        Console.AssertPageShows(IndexesPage, "index-sums");
-    }
-
-    [Test]
-    public async Task An_index_of_two_properties()
-    {
-        ILoomStore store = SuiteStore.Open();
-
-        // sample: index-composite
-        LoomMap<long, Order> archive = store.Map<long, Order>("archive");
-        LoomIndex<(string, decimal), long, Order> byCustomerAndTotal = archive.AddIndex(
-            "customer-total",
-            order => order.Customer,
-            order => order.Total
-        );
-        await archive.InsertAsync(1, new Order("ann", 150m));
-        await archive.InsertAsync(2, new Order("anna", 40m));
-        await archive.InsertAsync(3, new Order("ann", 12m));
-
-        await foreach (LoomRecord<long, Order> order in byCustomerAndTotal.WithLeadingParts("ann"))
-        {
-            Console.WriteLine($"order {order.Key}: {order.Value.Total}");
-        }
-        // end
-        Console.AssertPageShows(IndexesPage, "index-composite");
     }
 
     [Test]
@@ -242,7 +161,7 @@ internal sealed partial class RecordsSampleTests
         await store.CommitAsync(async t =>
         {
             Item? stock = await t.GetAsync<Item>("stock/apple");
-            long open = await t.Query(orders.ByCustomer.EqualTo("ann")).CountAsync();
+            int open = await t.Query(orders).CountAsync(order => order.Customer == "ann");
             if (stock is null || stock.Count < 2 || open >= 5)
             {
                 throw new InvalidOperationException("The order cannot be taken.");
@@ -340,7 +259,9 @@ internal sealed partial class RecordsSampleTests
         await comments.PutAsync((8, 1), "Thanks");
         await comments.PutAsync((7, 2), "I agree");
 
-        await foreach (LoomRecord<(long Article, int Number), string> comment in comments.WithLeadingParts(7))
+        await foreach (
+            LoomRecord<(long, int), string> comment in comments.Where((key, _) => key.Article == 7).WithKeys()
+        )
         {
             Console.WriteLine($"{comment.Key}: {comment.Value}");
         }
@@ -470,13 +391,9 @@ internal sealed partial class RecordsSampleTests
         public Orders(ILoomStore store)
             : base(store, "orders")
         {
-            ByCustomer = AddIndex("customer", order => order.Customer);
-            ByInvoice = AddIndex("invoice", order => order.Invoice, unique: true);
+            AddIndex("customer", order => order.Customer);
+            AddIndex("invoice", order => order.Invoice, unique: true);
         }
-
-        public LoomIndex<string, long, Order> ByCustomer { get; }
-
-        public LoomIndex<string, long, Order> ByInvoice { get; }
     }
 
     // end

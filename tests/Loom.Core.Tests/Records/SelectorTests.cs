@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -57,10 +58,9 @@ internal sealed partial class SelectorTests
         One(x => x.Text.Trim().ToLowerInvariant());
         One(x => x.Text.ToUpperInvariant());
         One(x => x.At.UtcDateTime);
+        One(x => ValueTuple.Create(x.Count + 1, (byte)x.Count, x.Lines.Count(line => line.Size > 0)));
         One(x => ValueTuple.Create(x.Text.Length, (long)x.Count, x.Price, x.Level, x.Rights, x.At, x.Id));
-        One(x =>
-            ValueTuple.Create(x.Ulid, x.Id.Value, (int)x.Level, x.Price.HasValue, x.Lines.Count, x.Notes["a"].Name)
-        );
+        One(x => ValueTuple.Create(x.Ulid, x.Id.Value, x.Level, x.Price.HasValue, x.Lines.Count, x.Notes["a"].Name));
         One(x =>
             ValueTuple.Create(x.Price > 1, x.Price <= 1.5m, x.Price != 0, x.Price == null, x.Price ?? 7, x.Count >= 0)
         );
@@ -97,17 +97,16 @@ internal sealed partial class SelectorTests
             IndexLayout index = map.Layout.Indexes.All[0];
             IndexDefinition copy = IndexDefinition.Read(index.Definition.Write())!;
             Assert.That(copy.Id, Is.EqualTo(index.Id));
-            KeyFormat format = new(typeof(TBy), isIndexed: true);
+
             foreach ((Sample sample, byte[] bytes) in samples.Zip(stored))
             {
-                string[] texts = [.. expected(sample).OfType<object>().Select(format.Write).Distinct()];
-                JsonElement record = JsonElement.Parse(bytes);
+                string[] texts = [.. expected(sample).Select(value => IndexedText(value)).Distinct()];
                 Assert.That(
-                    new SelectorRun("", record).ValuesOf(copy.Selector).Select(KeyText.Of),
-                    Is.EqualTo(texts),
-                    () => $"{copy} of {record}"
+                    SelectorRun.On(default, bytes).ValuesOf(copy.Selector).Select(KeyText.Of),
+                    Is.EquivalentTo(texts),
+                    () => $"{copy} of {KeyText.Of(bytes)}"
                 );
-                Assert.That(index.Evaluate("", record).Values.Select(KeyText.Of), Is.EqualTo(texts));
+                Assert.That(index.Evaluate("", bytes).Values.Select(KeyText.Of), Is.EquivalentTo(texts));
             }
         }
     }
@@ -119,14 +118,11 @@ internal sealed partial class SelectorTests
         int limit = 3;
         Refuse(x => Path.GetFileName(x.Text), "GetFileName");
         Refuse(x => x.Count > limit, "'limit' is not part of the record");
-        Refuse(x => x.At < DateTimeOffset.Now, "'Now' is not part of the record");
-        Refuse(x => x.At.LocalDateTime.Date, "InRange");
-        Refuse(x => x.Text.ToLower(System.Globalization.CultureInfo.CurrentCulture), "ToLowerInvariant");
+        Refuse(x => x.At < DateTimeOffset.Now, "'DateTimeOffset.Now' is not part of the record");
+        Refuse(x => x.At.LocalDateTime.Date, "cannot compute record.At.LocalDateTime");
+        Refuse(x => x.Text.ToLower(System.Globalization.CultureInfo.CurrentCulture), "cannot compute");
         Refuse(x => x.Twice, "Twice is no stored member");
-        Refuse(x => x.Count + 1, "cannot compute");
-        Refuse(x => (byte)x.Count, "cannot compute");
         Refuse(x => ~x.Count, "cannot compute");
-        Refuse(x => x.Lines.Count(line => line.Size > 0), "cannot compute");
         Assert.That(
             () => new LoomMap<int, User>(store, "m", LoomSerializer.MessagePack<User>()).AddIndex("x", x => x.Age),
             Throws.TypeOf<NotSupportedException>().With.Message.Contains("LoomSerializer.Json")
@@ -147,24 +143,22 @@ internal sealed partial class SelectorTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomMap<int, User> map = new(store, "m");
-        LoomIndex<string, int, User> adults = map.AddIndex(
-            "email",
-            user => user.Email!.Trim(),
-            unique: true,
-            where: user => user.Age >= 18
-        );
-        LoomIndex<(int, string, string), int, User> all = map.AddIndex(
-            "all",
-            user => user.Age,
-            user => user.Email!.Trim(),
-            user => user.Notes
-        );
+        map.AddIndex("email", user => user.Email!.Trim(), unique: true, where: user => user.Age >= 18);
+        map.AddIndex("all", user => user.Age, user => user.Email!.Trim(), user => user.Notes);
         await map.PutAsync(1, new(null, 30));
         await map.PutAsync(2, new("ann", 17));
         await map.PutAsync(3, new("ann ", 18));
 
-        Assert.That(await adults.All().KeysAsync(), Is.EqualTo([3]));
-        Assert.That(await all.WithLeadingParts(30, null).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(
+            await map.Where(user => user.Age >= 18 && user.Email!.Trim() == "ann").KeysByIndexAsync("email"),
+            Is.EqualTo([3])
+        );
+        Assert.That(
+            await map.Where(user => user.Age == 30 && user.Email!.Trim() == null)
+                .OrderBy(user => user.Notes)
+                .KeysByIndexAsync("all"),
+            Is.EqualTo([1])
+        );
         Assert.That(() => map.PutAsync(2, new("ann", 18)), Shop.Refused(LoomErrorCode.UniqueViolation));
     }
 
@@ -188,6 +182,18 @@ internal sealed partial class SelectorTests
             Assert.That(different, Has.Length.LessThan(100));
         }
     }
+
+    /// <summary>Writes a value of C# as an index holds it. That differs from a key in its texts and its plain enums.</summary>
+    private static string IndexedText(object? value) =>
+        value switch
+        {
+            null => "\u0001",
+            ITuple parts => string.Join('\0', Enumerable.Range(0, parts.Length).Select(i => IndexedText(parts[i]))),
+            string text => KeyText.Of(TextOrder.Encode(KeyText.Bytes(text))),
+            Ulid id => IndexedText(id.ToString()),
+            Level level => IndexedText(level == Level.Middle ? "MID" : level.ToString().ToUpperInvariant()),
+            _ => new KeyFormat(value.GetType(), isIndexed: true).Write(value),
+        };
 
     private static Sample Draw(Random random)
     {

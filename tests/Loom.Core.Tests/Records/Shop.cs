@@ -1,3 +1,6 @@
+using System.Linq.Expressions;
+using System.Net;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Serialization;
 using Loom.Raft;
@@ -32,13 +35,73 @@ internal static class Shop
     public static async Task<List<TKey>> KeysAsync<TKey, TValue>(this LoomQuery<TKey, TValue> query)
     {
         List<TKey> keys = [];
-        await foreach (LoomRecord<TKey, TValue> record in query)
+        await foreach (LoomRecord<TKey, TValue> record in query.WithKeys())
         {
             keys.Add(record.Key);
         }
 
         return keys;
     }
+
+    /// <summary>Returns the keys that a query finds, and fails unless this index serves it.</summary>
+    public static async Task<List<TKey>> KeysByIndexAsync<TKey, TValue>(
+        this LoomQuery<TKey, TValue> query,
+        string index
+    )
+    {
+        List<TKey> keys = await query.KeysAsync();
+        QueryExplanation run = await query.ExplainAsync();
+        Assert.That(run.IndexName, Is.EqualTo(index), run.ToString());
+        return keys;
+    }
+
+    /// <summary>Waits until an index serves a query, which it does after its build, and returns the keys that it finds.</summary>
+    public static async Task<List<TKey>> KeysOnceIndexedAsync<TKey, TValue>(
+        this LoomQuery<TKey, TValue> query,
+        string index
+    )
+    {
+        await Wait.UntilAsync(async () => (await query.ExplainAsync()).IndexName == index, $"the index {index} serves");
+        return await query.KeysByIndexAsync(index);
+    }
+
+    /// <summary>Returns the keys that a query finds, and fails unless it has passed over this index.</summary>
+    public static async Task<List<TKey>> KeysPassingOverAsync<TKey, TValue>(
+        this LoomQuery<TKey, TValue> query,
+        string index
+    )
+    {
+        List<TKey> keys = await query.KeysAsync();
+        QueryExplanation run = await query.ExplainAsync();
+        Assert.That(run.IndexName, Is.Null, run.ToString());
+        Assert.That(run.Advice, Does.Contain($"'{index}'"));
+        return keys;
+    }
+
+    /// <summary>Keeps the records in which a selector has a value. C# has no == for a type parameter or a tuple in a query.</summary>
+    public static LoomQuery<TKey, TValue> WhereEqual<TKey, TValue, TBy>(
+        this LoomQuery<TKey, TValue> query,
+        Expression<Func<TKey, TValue, TBy>> select,
+        TBy value
+    )
+    {
+        Expression isEqual = Equal(select.Body, Expression.Constant(value, typeof(TBy)));
+        return query.Where(Expression.Lambda<Func<TKey, TValue, bool>>(isEqual, select.Parameters));
+
+        static Expression Equal(Expression left, Expression right) =>
+            left.Type.IsAssignableTo(typeof(ITuple))
+                ? left
+                    .Type.GetFields()
+                    .Select(part => Equal(Expression.Field(left, part), Expression.Field(right, part)))
+                    .Aggregate(Expression.AndAlso)
+            : left.Type == typeof(IPAddress)
+                ? Expression.Call(left, nameof(Equals), null, Expression.Convert(right, typeof(object)))
+            : Expression.Equal(left, right);
+    }
+
+    /// <summary>Keeps the keys from a first one on, and before an end.</summary>
+    public static LoomQuery<int, TValue> KeysFrom<TValue>(this LoomQuery<int, TValue> query, int first, int end) =>
+        query.Where((key, _) => key >= first && key < end);
 
     /// <summary>All keys but the version marks of maps, which outlive the records.</summary>
     public static string[] RawKeys(this ILoomStore store, string prefix = "") =>
@@ -114,9 +177,18 @@ internal sealed class People
 
     public LoomMap<int, User> Map { get; }
 
-    public LoomIndex<string, int, User> ByEmail { get; }
+    public LoomIndex ByEmail { get; }
 
-    public LoomIndex<int, int, User> ByAge { get; }
+    public LoomIndex ByAge { get; }
+
+    public LoomQuery<int, User> InAgeOrder => Map.OrderBy(user => user.Age);
+
+    /// <summary>Those who have an email, in its order.</summary>
+    public LoomQuery<int, User> InEmailOrder => Map.Where(user => user.Email != null).OrderBy(user => user.Email);
+
+    public LoomQuery<int, User> WithAge(int age) => Map.Where(user => user.Age == age);
+
+    public LoomQuery<int, User> WithEmail(string email) => Map.Where(user => user.Email == email);
 
     /// <summary>The key "n" is 1. The records 10 to 50 have the age 1.</summary>
     public static async Task<People> FillAsync(ILoomStore store)

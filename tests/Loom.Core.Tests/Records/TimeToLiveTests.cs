@@ -20,7 +20,7 @@ internal sealed class TimeToLiveTests
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         LoomMap<int, User> map = new(store, "m");
         map.AddIndex("email", user => user.Email, unique: true);
-        LoomIndex<int, int, User> byAge = map.AddIndex("age", user => user.Age);
+        map.AddIndex("age", user => user.Age);
         User large = new("a", 1, new string('x', 1000));
         await map.PutAsync(1, large);
         await map.PutAsync(1, large, Day);
@@ -34,7 +34,11 @@ internal sealed class TimeToLiveTests
         Assert.That((map.Get(1), store.Get<int>("n")), Is.EqualTo((large with { Age = 2 }, 2)));
 
         await store.PassAsync(node, (Day * 0.02) + TimeSpan.FromSeconds(3));
-        Assert.That(await byAge.All().KeysAsync(), Is.EqualTo(new[] { 2 }), "put again without a time to live");
+        Assert.That(
+            await map.OrderBy(user => user.Age).KeysByIndexAsync("age"),
+            Is.EqualTo(new[] { 2 }),
+            "put again without a time to live"
+        );
         await map.DeleteAsync(2);
         Assert.That(store.RawKeys(), Is.Empty);
     }

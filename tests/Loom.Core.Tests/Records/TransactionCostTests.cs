@@ -19,7 +19,7 @@ internal sealed class TransactionCostTests : HotKeyFixture
             {
                 int age = shareOneValue ? 2 : key;
                 t.Put(people.Map, key, new User(null, age));
-                costs[key] = BytesOf(() => people.ByAge.EqualTo(age).FirstOrDefaultAsync().AsTask());
+                costs[key] = BytesOf(() => people.WithAge(age).FirstOrDefaultAsync());
             }
         });
 
@@ -30,7 +30,7 @@ internal sealed class TransactionCostTests : HotKeyFixture
     public async Task A_count_after_a_put_pays_neither_for_its_range_nor_for_earlier_puts([Values] bool usesIndex)
     {
         People people = await People.FillAsync(Store);
-        LoomQuery<int, User> query = usesIndex ? people.ByAge.EqualTo(1) : people.Map.All();
+        LoomQuery<int, User> query = usesIndex ? people.WithAge(1) : people.Map;
         long small = await LastCountsAsync(puts: 20);
         await Store.CommitAsync(t =>
             Array.ForEach([.. Enumerable.Range(100, 1000)], key => t.Put(people.Map, key, new User(null, 1)))
@@ -46,7 +46,7 @@ internal sealed class TransactionCostTests : HotKeyFixture
                 for (int key = 0; key < puts; key++)
                 {
                     t.Put(people.Map, key, new User(null, 1));
-                    costs[key] = BytesOf(() => query.CountAsync().AsTask());
+                    costs[key] = BytesOf(() => query.CountAsync());
                 }
             });
             return costs[^10..].Min();

@@ -58,6 +58,21 @@ internal sealed class TransactionModelTests
         }
     }
 
+    /// <summary>Other tests of transactions rely on this, and cannot ask for it, because that would be a further read.</summary>
+    [Test]
+    public async Task The_queries_of_people_use_their_indexes_in_a_transaction()
+    {
+        People people = await People.FillAsync(SuiteStore.Open());
+        await people.Store.CommitAsync(async t =>
+        {
+            t.Put(people.Map, 5, new User("z", 2));
+            Assert.That(await people.WithAge(2).KeysByIndexAsync("age"), Is.EqualTo([5]));
+            Assert.That(await people.WithEmail("z").KeysByIndexAsync("email"), Is.EqualTo([5]));
+            Assert.That(await people.InAgeOrder.KeysByIndexAsync("age"), Is.EqualTo([10, 20, 30, 40, 50, 5]));
+            Assert.That(await people.InEmailOrder.KeysByIndexAsync("email"), Is.EqualTo([10, 20, 30, 40, 50, 5]));
+        });
+    }
+
     [Test]
     public async Task Later_pages_miss_the_writes_that_other_queries_have_seen_since()
     {
@@ -70,10 +85,10 @@ internal sealed class TransactionModelTests
             string? cursor = null;
             do
             {
-                LoomPage<int, User> page = await people.ByAge.All().ToPageAsync(120, cursor);
+                Page<LoomRecord<int, User>> page = await people.InAgeOrder.WithKeys().ToPageAsync(120, cursor);
                 paged.AddRange(page.Items.Select(record => record.Key));
                 await t.UpdateAsync(people.Map, page.Items[0].Key, _ => new User(null, 2));
-                Assert.That(await people.ByAge.EqualTo(2).KeysAsync(), Does.Contain(page.Items[0].Key));
+                Assert.That(await people.WithAge(2).KeysAsync(), Does.Contain(page.Items[0].Key));
                 cursor = page.NextCursor;
             } while (cursor is not null);
         });
@@ -89,7 +104,7 @@ internal sealed class TransactionModelTests
         await people.Store.CommitAsync(async t =>
         {
             t.Put(people.Map, 10, new User(null, 2));
-            counts.Add(await people.ByAge.EqualTo(1).CountAsync());
+            counts.Add(await people.WithAge(1).CountAsync());
             if (counts.Count == 1)
             {
                 Shop.Outside(() => people.Map.DeleteAsync(10));
@@ -112,7 +127,7 @@ internal sealed class TransactionModelTests
         long count = await people.Store.CommitAsync(async t =>
         {
             t.Put(people.Map, 10, new User(null, 2));
-            return await people.ByAge.EqualTo(1).CountAsync();
+            return await people.WithAge(1).CountAsync();
         });
 
         Assert.That(count, Is.EqualTo(4));
@@ -129,11 +144,11 @@ internal sealed class TransactionModelTests
             Task inside = Task.CompletedTask;
             await t.UpdateAsync(people.Map, 10, user =>
             {
-                inside = people.ByAge.EqualTo(2).KeysAsync();
+                inside = people.WithAge(2).KeysAsync();
                 return user! with { Age = 2 };
             });
             await inside;
-            return await people.ByAge.EqualTo(2).KeysAsync();
+            return await people.WithAge(2).KeysAsync();
         });
 
         Assert.That(found, Is.EqualTo([10]));

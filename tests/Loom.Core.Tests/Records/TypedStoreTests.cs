@@ -115,7 +115,7 @@ internal sealed class TypedStoreTests
         ILoomStore store = SuiteStore.Open();
         FencedStore fence = new(store, new FencingToken(0, await store.PutAsync("lock", 1), "lock"u8.ToArray()));
         LoomMap<int, User> indexed = new(store, "indexed");
-        LoomIndex<int, int, User> byAge = indexed.AddIndex("age", user => user.Age);
+        indexed.AddIndex("age", user => user.Age);
         LoomMap<int, User> plain = new(store, "plain");
         Func<Task>[] writes =
         [
@@ -138,7 +138,7 @@ internal sealed class TypedStoreTests
             Assert.That(store.Local().Status.Revision, Is.GreaterThan(before));
         }
 
-        Assert.That(await byAge.EqualTo(3).KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Assert.That(await indexed.Where(user => user.Age == 3).KeysByIndexAsync("age"), Is.EqualTo(new[] { 1 }));
         await store.DeleteAsync("lock");
         Revision last = store.Local().Status.Revision;
         foreach (Func<Task> write in writes)

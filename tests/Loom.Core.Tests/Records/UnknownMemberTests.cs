@@ -42,7 +42,7 @@ public sealed partial class UnknownMemberTests
                 t.Put(map, "k", grown);
             }),
         ["query and put"] = async (store, map) =>
-            await store.CommitAsync(async t => t.Put(map, "k", Grow((await map.All().FirstOrDefaultAsync())!.Value))),
+            await store.CommitAsync(async t => t.Put(map, "k", Grow(await map.FirstAsync()))),
         ["get record and put, map"] = async (store, map) =>
             await store.CommitAsync(async t => t.Put(map, "k", Grow((await t.GetRecordAsync(map, "k"))!.Value))),
         ["get record and put with a time to live, key"] = async (store, _) =>

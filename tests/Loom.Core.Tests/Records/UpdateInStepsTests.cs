@@ -16,20 +16,21 @@ internal sealed class UpdateInStepsTests
     public async Task A_record_that_the_update_moves_within_the_index_is_changed_once()
     {
         LoomMap<int, Item> items = SuiteStore.Open().Map<int, Item>("items");
-        LoomIndex<int, int, Item> byCount = items.AddIndex("count", item => item.Count);
+        items.AddIndex("count", item => item.Count);
         await items.LoadAsync(Enumerable.Range(0, 300).Select(i => new Item("", 300 - i)), item => 300 - item.Count);
         List<long> totals = [];
 
-        long changed = await byCount
-            .GreaterThan(50)
+        long changed = await items
+            .Where(item => item.Count > 50)
+            .OrderBy(item => item.Count)
             .Where(item => item.Count != 77)
-            .Descending()
+            .Reverse()
             .UpdateInStepsAsync(item => item with { Count = item.Count + 120 }, progress: new Reports(totals.Add));
 
         Assert.That(changed, Is.EqualTo(249));
         Assert.That(totals, Is.Ordered.And.Count.GreaterThan(1).And.Contains(changed));
         Assert.That(
-            await items.All().Select(one => one.Value.Count).ToListAsync(),
+            await items.Select(one => one.Count).ToListAsync(),
             Is.EqualTo(Enumerable.Range(0, 300).Select(i => 300 - i).Select(n => n is > 50 and not 77 ? n + 120 : n))
         );
     }
@@ -42,7 +43,7 @@ internal sealed class UpdateInStepsTests
         using CancellationTokenSource stop = new();
 
         await Assert.ThatAsync(
-            () => numbers.All().UpdateInStepsAsync(Raise, cancellationToken: stop.Token),
+            () => numbers.UpdateInStepsAsync(Raise, cancellationToken: stop.Token),
             Throws.InstanceOf<OperationCanceledException>().With.Message.Contains("It has changed 1,000 records")
         );
 
@@ -70,8 +71,8 @@ internal sealed class UpdateInStepsTests
     {
         LoomMap<int, int> numbers = await NumbersAsync(SuiteStore.Open(), Count);
 
-        Assert.That(await numbers.InRange(5, 1095).UpdateInStepsAsync((key, old) => old + key), Is.EqualTo(1090));
-        Assert.That(await numbers.InRange(9, 5).UpdateInStepsAsync(old => old + 1), Is.Zero);
+        Assert.That(await numbers.KeysFrom(5, 1095).UpdateInStepsAsync((key, old) => old + key), Is.EqualTo(1090));
+        Assert.That(await numbers.KeysFrom(9, 5).UpdateInStepsAsync(old => old + 1), Is.Zero);
 
         Assert.That(
             await ValuesAsync(numbers),
@@ -84,14 +85,16 @@ internal sealed class UpdateInStepsTests
     {
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, Item> items = store.Map<int, Item>("items");
-        LoomIndex<string, int, Item> byName = items.AddIndex("name", item => item.Name);
+        items.AddIndex("name", item => item.Name);
         await items.LoadAsync(Enumerable.Range(0, 50).Select(i => new Item(i % 25 == 3 ? "rare" : "", i)), item =>
             item.Count
         );
 
-        await byName.EqualTo("rare").UpdateInStepsAsync(item => item with { Count = -1 }, name: "rare");
+        await items
+            .Where(item => item.Name == "rare")
+            .UpdateInStepsAsync(item => item with { Count = -1 }, name: "rare");
 
-        Assert.That(await items.All().Where(item => item.Count < 0).KeysAsync(), Is.EqualTo([3, 28]));
+        Assert.That(await items.Where(item => item.Count < 0).KeysAsync(), Is.EqualTo([3, 28]));
         Assert.That(await store.GetAsync<string>("items/.updates/rare"), Does.Contain("\"Checked\":2,"));
     }
 
@@ -100,12 +103,16 @@ internal sealed class UpdateInStepsTests
     {
         await using SuiteStore test = new();
         LoomMap<int, Item> items = test.Store.Map<int, Item>("items");
-        LoomIndex<string, int, Item> byName = items.AddIndex("name", item => item.Name);
+        if (byIndex)
+        {
+            items.AddIndex("name", item => item.Name);
+        }
+
         await items.LoadAsync(Enumerable.Range(0, 4).Select(i => new Item("old", i)), item => item.Count);
         LoomMap<int, Item> other = test.OpenNeighbour().Map<int, Item>("items");
         int calls = 0;
 
-        LoomQuery<int, Item> query = byIndex ? byName.EqualTo("old") : items.All().Where(item => item.Name == "old");
+        LoomQuery<int, Item> query = items.Where(item => item.Name == "old");
         await query.UpdateInStepsAsync(item =>
         {
             if (calls++ == 0)
@@ -122,7 +129,7 @@ internal sealed class UpdateInStepsTests
         });
 
         Assert.That(
-            await items.All().Select(one => one.Value).ToListAsync(),
+            await items.ToListAsync(),
             Is.EqualTo([new Item("old", 100), new Item("old", 106), new Item("new", 3)])
         );
     }
@@ -143,7 +150,7 @@ internal sealed class UpdateInStepsTests
         ];
         await Wait.UntilAsync(async () => await numbers.GetAsync(30) > 31 && await numbers.GetAsync(7) > 8);
 
-        await numbers.All().UpdateInStepsAsync(old => old + 1_000_000);
+        await numbers.UpdateInStepsAsync(old => old + 1_000_000);
 
         await stop.CancelAsync();
         int[] writes = await Task.WhenAll(writers);
@@ -175,12 +182,12 @@ internal sealed class UpdateInStepsTests
         Revision untouched = await users.PutAsync(2, new User("bob", 30));
         LoomMap<int, Aged> narrow = test.Store.Map<int, Aged>("users");
 
-        Assert.That(await narrow.All().UpdateInStepsAsync(user => user.Age = Math.Max(user.Age, 18)), Is.EqualTo(1));
+        Assert.That(await narrow.UpdateInStepsAsync(user => user.Age = Math.Max(user.Age, 18)), Is.EqualTo(1));
 
         Assert.That(await users.GetAsync(1), Is.EqualTo(new User("ann", 18, "kept")));
         Assert.That((await users.GetRecordAsync(2))!.Revision, Is.EqualTo(untouched));
         await test.AdvanceAsync(TimeSpan.FromMinutes(2));
-        Assert.That(await users.All().KeysAsync(), Is.EqualTo([2]));
+        Assert.That(await users.KeysAsync(), Is.EqualTo([2]));
     }
 
     [Test]
@@ -190,8 +197,8 @@ internal sealed class UpdateInStepsTests
         await store.Map<int, User>("users").PutAsync(1, new User("ann", 1, "secret"));
         LoomMap<int, WithoutNotes> next = store.Map<int, WithoutNotes>("users");
 
-        Assert.That(await next.All().UpdateInStepsAsync(record => record), Is.EqualTo(1));
-        Assert.That(await next.All().UpdateInStepsAsync(record => record), Is.Zero);
+        Assert.That(await next.UpdateInStepsAsync(record => record), Is.EqualTo(1));
+        Assert.That(await next.UpdateInStepsAsync(record => record), Is.Zero);
 
         Assert.That(
             await store.GetAsync<string>(RecordKey("users", 1)),
@@ -208,12 +215,12 @@ internal sealed class UpdateInStepsTests
         next.SetVersion(2);
         next.ReadVersion(1, LoomSerializer.Json<int>(), dozens => 12 * dozens);
 
-        Assert.That(await next.All().UpdateInStepsAsync(record => record), Is.EqualTo(3));
-        Assert.That(await next.All().UpdateInStepsAsync(record => record), Is.Zero);
+        Assert.That(await next.UpdateInStepsAsync(record => record), Is.EqualTo(3));
+        Assert.That(await next.UpdateInStepsAsync(record => record), Is.Zero);
 
         Assert.That(await ValuesAsync(next), Is.EqualTo([0, 12, 24]));
         Assert.That(() => old.PutAsync(1, 1), Refused(LoomErrorCode.OutdatedMap));
-        Assert.That(() => old.All().UpdateInStepsAsync(number => number + 1), Refused(LoomErrorCode.OutdatedMap));
+        Assert.That(() => old.UpdateInStepsAsync(number => number + 1), Refused(LoomErrorCode.OutdatedMap));
     }
 
     [Test]
@@ -225,12 +232,12 @@ internal sealed class UpdateInStepsTests
         await texts.LoadAsync(Enumerable.Range(0, 40).Select(i => $"{i}"), int.Parse);
 
         await Assert.ThatAsync(
-            () => texts.All().UpdateInStepsAsync((key, text) => text + new string('x', key == 30 ? 100_000 : 10_000)),
+            () => texts.UpdateInStepsAsync((key, text) => text + new string('x', key == 30 ? 100_000 : 10_000)),
             ErrorCode.IsThrown(LoomErrorCode.RequestTooLarge).And.Message.Contains(RecordKey("texts", 30))
         );
 
         Assert.That(
-            await texts.All().Where(text => text.Length / 10 == 1000).KeysAsync(),
+            await texts.Where(text => text.Length / 10 == 1000).KeysAsync(),
             Is.EqualTo(Enumerable.Range(0, 30))
         );
     }
@@ -242,7 +249,7 @@ internal sealed class UpdateInStepsTests
 
         OutcomeUnknownException stopped = (
             await Assert.ThrowsAsync<OutcomeUnknownException>(() =>
-                numbers.All().UpdateInStepsAsync(old => old == 1050 ? throw new FormatException("No price.") : old + 1)
+                numbers.UpdateInStepsAsync(old => old == 1050 ? throw new FormatException("No price.") : old + 1)
             )
         )!;
 
@@ -253,7 +260,7 @@ internal sealed class UpdateInStepsTests
                 .And.Contain("No price")
                 .And.Contain($"changed 1,000 records, and passed all keys through '{999:d20}'")
         );
-        await numbers.All().UpdateInStepsAsync((key, old) => key <= 999 ? old : old + 1);
+        await numbers.UpdateInStepsAsync((key, old) => key <= 999 ? old : old + 1);
         Assert.That(await ValuesAsync(numbers), Is.EqualTo(Enumerable.Range(1, Count)));
     }
 
@@ -265,7 +272,7 @@ internal sealed class UpdateInStepsTests
         string record = RecordKey("people", 30);
 
         Assert.That(
-            () => people.Map.All().UpdateInStepsAsync((key, user) => key == 30 ? null! : user with { Age = 2 }),
+            () => people.Map.UpdateInStepsAsync((key, user) => key == 30 ? null! : user with { Age = 2 }),
             Refused(LoomErrorCode.InvalidRequest).And.Message.Contains(record).And.Message.Contains("returned null")
         );
 
@@ -273,14 +280,14 @@ internal sealed class UpdateInStepsTests
         LoomMap<int, User> next = store.Map<int, User>("people");
         next.AddIndex("notes", user => user.Notes);
         Assert.That(
-            () => next.EqualTo(30).UpdateInStepsAsync(user => user with { Email = "u10" }),
+            () => next.Where((key, _) => key == 30).UpdateInStepsAsync(user => user with { Email = "u10" }),
             Throws.TypeOf<UniqueViolationException>().With.Message.Contains(record)
         );
-        Assert.That(await people.ByAge.EqualTo(1).CountAsync(), Is.EqualTo(5));
+        Assert.That(await people.WithAge(1).CountAsync(), Is.EqualTo(5));
 
         await store.CorrectAsync("people", 30, """{"Email":"u30","Age":1,"Notes":7}""");
         Assert.That(
-            () => people.Map.All().UpdateInStepsAsync(user => user),
+            () => people.Map.UpdateInStepsAsync(user => user),
             Refused(LoomErrorCode.UnreadableRecord).And.Message.Contains(record)
         );
     }
@@ -294,14 +301,11 @@ internal sealed class UpdateInStepsTests
         Reports release = new(_ => Outside(() => store.DeleteAsync(KeyRange.Single(hold.FencingToken.Key))));
 
         await Assert.ThatAsync(
-            () => numbers.WithFence(hold.Fenced).All().UpdateInStepsAsync(old => old + 1, progress: release),
+            () => numbers.WithFence(hold.Fenced).UpdateInStepsAsync(old => old + 1, progress: release),
             Throws.TypeOf<OutcomeUnknownException>().With.InnerException.TypeOf<FenceLostException>()
         );
 
-        Assert.That(
-            await numbers.All().SumAsync(number => number),
-            Is.EqualTo(Enumerable.Range(0, Count).Sum() + 1000)
-        );
+        Assert.That(await numbers.SumAsync(number => number), Is.EqualTo(Enumerable.Range(0, Count).Sum() + 1000));
     }
 
     [Test]
@@ -311,23 +315,18 @@ internal sealed class UpdateInStepsTests
         LoomMap<int, int> numbers = await NumbersAsync(store, 1);
         Revision now = await store.ReadBarrierAsync();
 
-        Assert.That(
-            () => numbers.All().AtRevision(now).UpdateInStepsAsync(old => old + 1),
-            Throws.InvalidOperationException
-        );
-        Assert.That(() => numbers.All().UpdateInStepsAsync(old => old + 1, name: "a/b"), Throws.ArgumentException);
+        Assert.That(() => numbers.AtRevision(now).UpdateInStepsAsync(old => old + 1), Throws.InvalidOperationException);
+        Assert.That(() => numbers.UpdateInStepsAsync(old => old + 1, name: "a/b"), Throws.ArgumentException);
         Assert.That(
             () =>
-                numbers
-                    .All()
-                    .UpdateInStepsAsync(old =>
-                    {
-                        old++;
-                    }),
+                numbers.UpdateInStepsAsync(old =>
+                {
+                    old++;
+                }),
             Throws.ArgumentException
         );
         Assert.That(
-            () => store.CommitAsync(async _ => await numbers.All().UpdateInStepsAsync(old => old + 1)),
+            () => store.CommitAsync(async _ => await numbers.UpdateInStepsAsync(old => old + 1)),
             Throws.InvalidOperationException
         );
         Assert.That(await numbers.GetAsync(0), Is.Zero);
@@ -348,7 +347,7 @@ internal sealed class UpdateInStepsTests
             () =>
                 store.CommitAsync(async t =>
                 {
-                    await foreach (LoomRecord<int, Item> item in t.Query(items.All()))
+                    await foreach (LoomRecord<int, Item> item in t.Query(items).WithKeys())
                     {
                         t.Put(items, item.Key, item.Value with { Count = 299 });
                     }
@@ -356,8 +355,8 @@ internal sealed class UpdateInStepsTests
             Refused(LoomErrorCode.RequestTooLarge).And.Message.Contains("UpdateInStepsAsync")
         );
 
-        await items.All().UpdateInStepsAsync(item => item with { Count = 299 });
-        Assert.That(await items.All().SumAsync(item => item.Count), Is.EqualTo(299 * 10_000));
+        await items.UpdateInStepsAsync(item => item with { Count = 299 });
+        Assert.That(await items.SumAsync(item => item.Count), Is.EqualTo(299 * 10_000));
     }
 
     [Test]
@@ -368,19 +367,21 @@ internal sealed class UpdateInStepsTests
         await before.PutAsync(1, new Sale(100, 5));
         await before.PutAsync(2, new Sale(100, 1));
         Assert.That(
-            () => store.Map<int, Sale>("sales").AddIndex("total", sale => sale.Price * sale.Count),
+            () => store.Map<int, Sale>("sales").AddIndex("total", sale => Math.Pow((double)sale.Price, sale.Count)),
             Throws
                 .TypeOf<NotSupportedException>()
-                .With.Message.Contains("await map.All().UpdateInStepsAsync(record => ..., name: \"fill-total\")")
+                .With.Message.Contains("await map.UpdateInStepsAsync(record => ..., name: \"fill-total\")")
         );
 
         LoomMap<int, SaleWithTotal> map = store.Map<int, SaleWithTotal>("sales");
-        LoomIndex<decimal, int, SaleWithTotal> byTotal = map.AddIndex("total", sale => sale.Total);
-        await map.All()
-            .UpdateInStepsAsync(record => record with { Total = record.Price * record.Count }, name: "fill-total");
+        LoomIndex byTotal = map.AddIndex("total", sale => sale.Total);
+        await map.UpdateInStepsAsync(record => record with { Total = record.Price * record.Count }, name: "fill-total");
         await byTotal.RebuildAsync();
 
-        Assert.That(await byTotal.GreaterThan(200).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(
+            await map.Where(sale => sale.Total > 200).OrderBy(sale => sale.Total).KeysByIndexAsync("total"),
+            Is.EqualTo([1])
+        );
     }
 
     [Test]
@@ -392,14 +393,18 @@ internal sealed class UpdateInStepsTests
             .Store.Map<int, User>("users")
             .LoadAsync(Enumerable.Range(0, 300).Select(i => new User(null, i)), user => user.Age);
         await using Application application = await Application.StartAsync(test.StartProcess(), users =>
-            users.ByEmail = users.AddIndex("email", user => user.Email, unique: true)
+            users.AddIndex("email", user => user.Email, unique: true)
         );
 
-        await application
-            .Users.All()
-            .UpdateInStepsAsync(user => user with { Email = $"u{user.Age}" }, name: "fill-email");
+        await application.Users.UpdateInStepsAsync(user => user with { Email = $"u{user.Age}" }, name: "fill-email");
 
-        Assert.That(await application.Users.ByEmail.CountAsync(), Is.EqualTo(300));
+        Assert.That(
+            await application
+                .Users.Where(user => user.Email != null)
+                .OrderBy(user => user.Email)
+                .KeysOnceIndexedAsync("email"),
+            Has.Count.EqualTo(300)
+        );
     }
 
     /// <summary>Returns a map in which each of the keys from 0 on has itself as its value.</summary>
@@ -410,13 +415,12 @@ internal sealed class UpdateInStepsTests
         return numbers;
     }
 
-    internal static async Task<List<int>> ValuesAsync(LoomMap<int, int> map) =>
-        await map.All().Select(record => record.Value).ToListAsync();
+    internal static async Task<List<int>> ValuesAsync(LoomMap<int, int> map) => await map.ToListAsync();
 
     private static async Task TagAsync(int records, int tags)
     {
         LoomMap<int, Post> posts = SuiteStore.Open().Map<int, Post>("posts");
-        LoomIndex<int, int, Post> byTag = posts.AddListIndex("tag", post => post.Tags);
+        posts.AddListIndex("tag", post => post.Tags);
         await posts.LoadAsync(
             Enumerable
                 .Range(0, records)
@@ -424,12 +428,12 @@ internal sealed class UpdateInStepsTests
             post => post.Id
         );
 
-        await byTag
-            .GreaterThanOrEqualTo(0)
+        await posts
+            .Where(post => post.Tags.Any(tag => tag >= 0))
             .UpdateInStepsAsync(post => post with { Tags = [.. post.Tags, 500], Views = post.Views + 1 });
 
         Assert.That(
-            await posts.All().Select(post => post.Value.Views).ToListAsync(),
+            await posts.Select(post => post.Views).ToListAsync(),
             Is.EqualTo(Enumerable.Range(0, records).Select(id => id % 10 == 0 ? 0 : 1))
         );
     }

@@ -20,14 +20,13 @@ internal sealed class UpdateSampleTests
 
         // sample: update-in-steps
         long changed = await products
-            .All()
             .Where(product => product.Price == 0)
             .UpdateInStepsAsync(product => product with { Price = 299m });
         Console.WriteLine($"{changed} products have got a price");
         // end
 
         Console.AssertPageShows("docs/embed/many-records.md", "update-in-steps");
-        Assert.That(await products.All().SumAsync(product => product.Price), Is.EqualTo(299 + 10 + 299));
+        Assert.That(await products.SumAsync(product => product.Price), Is.EqualTo(299 + 10 + 299));
     }
 
     [Test]
@@ -70,13 +69,11 @@ internal sealed class UpdateSampleTests
         {
             try
             {
-                await products
-                    .All()
-                    .UpdateInStepsAsync(
-                        product => product with { Price = product.Price * 1.1m },
-                        name: "raise-prices-2027",
-                        cancellationToken: stoppingToken
-                    );
+                await products.UpdateInStepsAsync(
+                    product => product with { Price = product.Price * 1.1m },
+                    name: "raise-prices-2027",
+                    cancellationToken: stoppingToken
+                );
             }
             catch (LoomException error)
             {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Linq.Expressions;
 using System.Text.Json;
+using NUnit.Framework;
 
 namespace Loom.Core.Tests.Shapes;
 
@@ -75,9 +76,7 @@ internal sealed record Release<TKey, T>(Func<int, TKey> KeyOf, Func<int, T> Make
     {
         private readonly LoomMap<TKey, T> map = map;
         private readonly Func<T, int> read = release.Read.Compile();
-        private readonly LoomIndex<int, TKey, T>? index = release.HasIndex
-            ? map.AddIndex($"{Guid.NewGuid():N}", release.Read)
-            : null;
+        private readonly LoomIndex? index = release.HasIndex ? map.AddIndex($"{Guid.NewGuid():N}", release.Read) : null;
         private ConcurrentDictionary<int, int> rows = [];
 
         public Task PutAsync(int id, int number) => map.PutAsync(release.KeyOf(id), release.Make(number));
@@ -89,8 +88,18 @@ internal sealed record Release<TKey, T>(Func<int, TKey> KeyOf, Func<int, T> Make
 
         public Task BuildIndexAsync() => index?.RebuildAsync() ?? Task.CompletedTask;
 
-        public async Task<long> CountAsync(int number) =>
-            await (index?.EqualTo(number) ?? map.All().Where(one => read(one) == number)).CountAsync();
+        public async Task<long> CountAsync(int number)
+        {
+            if (index is null)
+            {
+                return await map.AsAsyncEnumerable().CountAsync(one => read(one) == number);
+            }
+
+            Expression isEqual = Expression.Equal(release.Read.Body, Expression.Constant(number));
+            LoomQuery<TKey, T> query = map.Where(Expression.Lambda<Func<T, bool>>(isEqual, release.Read.Parameters));
+            Assert.That((await query.ExplainAsync()).IndexName, Is.Not.Null);
+            return await query.CountAsync();
+        }
 
         public Task FeedAsync(
             ConcurrentDictionary<int, int> target,

@@ -138,7 +138,7 @@ internal sealed class ReleaseCheckTests : IAsyncDisposable
     {
         LoomMap<int, OrderInCents> indexed = InCents();
         indexed.AddIndex("customer", order => order.Customer);
-        LoomIndex<long, int, OrderInCents> byCents = indexed.AddIndex("cents", order => order.Cents);
+        LoomIndex byCents = indexed.AddIndex("cents", order => order.Cents);
         await Assert.ThatAsync(
             () => CheckAsync(indexed),
             Refusal("version 1 do not store Cents", "UpdateInStepsAsync", "\"orders/cents\"")
@@ -146,7 +146,7 @@ internal sealed class ReleaseCheckTests : IAsyncDisposable
         );
 
         await CheckAsync(InCents());
-        await InCents().All().UpdateInStepsAsync(old => old);
+        await InCents().UpdateInStepsAsync(old => old);
         await SaveAsync();
         await LoomTestStore.CheckShapesAsync(
             shapesFile,
@@ -154,7 +154,7 @@ internal sealed class ReleaseCheckTests : IAsyncDisposable
             new() { IndexesWithStoredValues = ["orders/cents"] }
         );
         await byCents.RebuildAsync();
-        Assert.That(await byCents.EqualTo(1200).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await indexed.Where(order => order.Cents == 1200).KeysByIndexAsync("cents"), Is.EqualTo([1]));
 
         await SaveAsync();
         await CheckAsync(indexed);

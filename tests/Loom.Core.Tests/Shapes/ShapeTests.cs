@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Core.Model;
+using Loom.Core.Tests.Records;
 using Loom.Testing;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -30,7 +31,7 @@ internal sealed class ShapeTests
             async () => await map.GetRecordAsync(1),
             async () => await map.GetManyAsync([1]),
             async () => await map.ContainsKeyAsync(1),
-            async () => await map.All().ToListAsync(),
+            async () => await map.ToListAsync(),
             async () => await map.WatchAsync(first).FirstAsync(),
             () => Task.FromResult(store.Local().Map<int, Renamed>("m").Get(1)),
             () => Task.FromResult(store.Local().Map<int, Renamed>("m").GetRecord(1)),
@@ -38,7 +39,7 @@ internal sealed class ShapeTests
             () => map.PutIfUnchangedAsync(1, new(), first),
             () => map.LoadAsync([new Renamed()], _ => 1),
             () => map.DeleteAsync(1),
-            () => map.All().DeleteAsync(),
+            () => map.ExecuteDeleteAsync(),
             () => store.CommitAsync(async t => await t.GetAsync(map, 1)),
             () => store.CommitAsync(async t => await t.GetRecordAsync(map, 1)),
             () => store.CommitAsync(t => t.Put(map, 1, new())),
@@ -182,10 +183,7 @@ internal sealed class ShapeTests
         await RunAsync(async map =>
         {
             await Wait.UntilAsync(() => test.Store.Local().IndexesOf("m") is [{ Problem: not null }]);
-            await Assert.ThatAsync(
-                async () => await map.ByAmount.EqualTo(8).CountAsync(),
-                ErrorCode.IsThrown(LoomErrorCode.IndexNotBuilt)
-            );
+            Assert.That(await map.Where(one => one.Money!.Amount == 8).KeysPassingOverAsync("amount"), Is.EqualTo([2]));
         });
 
         async Task RunAsync(Func<NestedMap, Task> use)
@@ -256,7 +254,7 @@ internal sealed class ShapeTests
         );
 
         LoomMap<string, Account> copy = new(store, "copy");
-        await foreach (LoomRecord<int, Account> record in old.All())
+        await foreach (LoomRecord<int, Account> record in old.WithKeys())
         {
             await copy.PutAsync($"{record.Key}", record.Value);
         }
@@ -333,10 +331,8 @@ internal sealed class ShapeTests
         {
             SetVersion(2);
             ReadVersion(1, LoomSerializer.Json<Account>(), old => new(old));
-            ByAmount = AddIndex("amount", one => one.Money!.Amount);
+            AddIndex("amount", one => one.Money!.Amount);
         }
-
-        public LoomIndex<int, int, Nested> ByAmount { get; }
     }
 
     private sealed record WithFixedDay(int Amount)

@@ -105,10 +105,7 @@ internal sealed class TwoReleasesTests
         await Assert.ThatAsync(() => partial.InsertAsync(2, new("Bob")), IsOutdated);
         await Assert.ThatAsync(() => partial.UpdateAsync(2, _ => new("Bob")), IsOutdated);
 
-        Assert.That(
-            (await whole.All().ToListAsync()).Select(one => one.Value),
-            Is.EqualTo([new Customer("Anne", "DE89")])
-        );
+        Assert.That(await whole.ToListAsync(), Is.EqualTo([new Customer("Anne", "DE89")]));
     }
 
     [Test]
@@ -254,7 +251,7 @@ internal sealed class TwoReleasesTests
         {
             Assert.That(await map.GetAsync(1), Is.EqualTo(new Account(100)));
             await Assert.ThatAsync(
-                async () => await map.All().SumAsync(one => one.Amount),
+                async () => await map.SumAsync(one => one.Amount),
                 IsUnreadable.And.Message.Contains("refund")
             );
             await Assert.ThatAsync(() => map.PutAsync(2, new(30)), IsOutdated);
@@ -436,16 +433,15 @@ internal sealed class TwoReleasesTests
         old.AddIndex("day", trip => trip.Day);
         await old.PutAsync(1, new(5));
         LoomMap<int, RenamedTrip> next = new(store, "m");
-        LoomIndex<int, int, RenamedTrip> byDay = next.AddIndex("day", trip => trip.FirstDay);
-        LoomIndex<int, int, RenamedTrip> open = next.AddIndex(
-            "open",
-            trip => trip.FirstDay,
-            where: trip => !trip.Closed
-        );
+        next.AddIndex("day", trip => trip.FirstDay);
+        LoomIndex open = next.AddIndex("open", trip => trip.FirstDay, where: trip => !trip.Closed);
 
-        Assert.That(await byDay.EqualTo(5).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(await next.Where(trip => trip.FirstDay == 5).KeysByIndexAsync("day"), Is.EqualTo([1]));
         await open.RebuildAsync();
-        Assert.That(await open.EqualTo(5).KeysAsync(), Is.EqualTo([1]));
+        Assert.That(
+            await next.Where(trip => trip.FirstDay == 5 && !trip.Closed).KeysByIndexAsync("open"),
+            Is.EqualTo([1])
+        );
     }
 
     /// <summary>Deploys a change of type beside a running server, and stores a value that the former type cannot hold.</summary>

@@ -323,7 +323,7 @@ internal sealed class DeploymentTests : IAsyncDisposable
                     }
                 }
             });
-            return await posts.All().Select(one => (object)one.Value).ToArrayAsync();
+            return await posts.Select(one => (object)one).ToArrayAsync();
         }
     }
 

@@ -76,7 +76,7 @@ internal sealed class PublicValueTests
         ];
 
         // These hold no data either: the caller makes further calls on them.
-        Type[] callable = [typeof(LoomMap<,>), typeof(LoomIndex<,,>), typeof(LoomQuery<,>)];
+        Type[] callable = [typeof(LoomMap<,>), typeof(LoomIndex), typeof(LoomQuery<>), typeof(LoomQuery<,>)];
         Type[] results =
         [
             .. exported

@@ -33,6 +33,7 @@ public sealed partial class CodeSamplesTests
     public void Each_marked_part_of_the_sources_is_on_a_page() => Assert.That(Unmatched(InSources, InPages), Is.Empty);
 
     [TestCase("docs/embed/records.md")]
+    [TestCase("docs/embed/queries.md")]
     [TestCase("docs/embed/indexes.md")]
     [TestCase("docs/embed/transactions.md")]
     [TestCase("docs/embed/changing-types.md")]

@@ -73,18 +73,18 @@ internal sealed class Bank : IAsyncDisposable
     public static async Task<HashSet<string>> AuditAsync(ILoomStore store)
     {
         Receipts receipts = new(store);
-        long highest = (await receipts.All().Descending().FirstOrDefaultAsync())!.Key;
+        long highest = await receipts.Select((key, _) => key).LastAsync();
         Assert.That(await store.NextIdAsync("receipts"), Is.GreaterThan(highest));
         string number = await TransferAsync(store, 0, 1);
         await Assert.ThrowsAsync<UniqueViolationException>(() => receipts.InsertAsync(-1, new Receipt(number)));
 
         HashSet<string> numbers = [];
-        await foreach (LoomRecord<long, Receipt> receipt in receipts.All())
+        await foreach (LoomRecord<long, Receipt> receipt in receipts.WithKeys())
         {
             numbers.Add(receipt.Value.Number);
             Assert.That(
-                (await receipts.ByNumber.EqualTo(receipt.Value.Number).FirstOrDefaultAsync())?.Key,
-                Is.EqualTo(receipt.Key)
+                await receipts.Where(one => one.Number == receipt.Value.Number).KeysThroughAsync("number"),
+                Is.EqualTo([receipt.Key])
             );
         }
 
@@ -93,8 +93,7 @@ internal sealed class Bank : IAsyncDisposable
         return numbers;
     }
 
-    public static async Task<int> SumAsync(ILoomStore store) =>
-        (await BalancesOf(store).All().ToListAsync()).Sum(account => account.Value);
+    public static async Task<int> SumAsync(ILoomStore store) => (await BalancesOf(store).ToListAsync()).Sum();
 
     public async ValueTask DisposeAsync()
     {
@@ -127,8 +126,6 @@ internal sealed class Bank : IAsyncDisposable
     private sealed class Receipts : LoomMap<long, Receipt>
     {
         public Receipts(ILoomStore store)
-            : base(store, "receipts") => ByNumber = AddIndex("number", receipt => receipt.Number, unique: true);
-
-        public LoomIndex<string, long, Receipt> ByNumber { get; }
+            : base(store, "receipts") => AddIndex("number", receipt => receipt.Number, unique: true);
     }
 }

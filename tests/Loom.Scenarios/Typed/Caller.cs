@@ -39,6 +39,7 @@ internal sealed class Caller(TypedWorkload workload, bool leavesRoom)
         };
         try
         {
+            record = record with { Steps = await workload.RunBeforeAsync(record.Steps) };
             if (Seeds(Anomaly.AppliedTwice))
             {
                 await CommitAsync(record);

@@ -48,7 +48,7 @@ public sealed class NamedUpdateKillTests
         long[] added = await increments;
         Assert.That(added.Sum(), Is.Positive);
         Assert.That(
-            await numbers.All().Select(record => record.Value).ToListAsync(),
+            await numbers.ToListAsync(),
             Is.EqualTo(Enumerable.Range(0, Records).Select(key => key + Raise + added[key]))
         );
 
@@ -68,7 +68,7 @@ public sealed class NamedUpdateKillTests
     internal static async Task RunUpdaterAsync(string url)
     {
         await using LoomClient client = new(new LoomClientOptions { Endpoints = [url], FollowMembers = false });
-        long changed = await client.Map<int, long>("numbers").All().UpdateInStepsAsync(Change, name: "raise");
+        long changed = await client.Map<int, long>("numbers").UpdateInStepsAsync(Change, name: "raise");
         await Console.Out.WriteLineAsync($"changed {changed}");
 
         static long Change(int key, long old)

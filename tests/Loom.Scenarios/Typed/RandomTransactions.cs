@@ -1,21 +1,26 @@
+using Loom.Store.Rules;
+
 namespace Loom.Scenarios.Typed;
 
 /// <summary>Random reads, queries and writes on a small map with an index. <see cref="SerialChecker"/> is their model.</summary>
 internal sealed class RandomTransactions : TypedWorkload
 {
-    private const int Keys = 12;
-    private const int Groups = 3;
+    public const int Keys = 12;
+    public const int Groups = 3;
 
-    private static readonly StepKind[] Kinds = [.. Enum.GetValues<StepKind>(), StepKind.Get];
+    private static readonly StepKind[] Kinds =
+    [
+        .. Enum.GetValues<StepKind>().Where(kind => kind < StepKind.Query),
+        StepKind.Get,
+    ];
 
     private readonly LoomMap<int, Row> rows;
-    private readonly LoomIndex<int, int, Row> byGroup;
 
     public RandomTransactions(WorkloadSetup setup)
         : base(setup)
     {
         rows = new LoomMap<int, Row>(setup.Store, setup.Map);
-        byGroup = rows.AddIndex("group", row => row.Group);
+        rows.AddIndex("group", row => row.Group);
     }
 
     public override Step[] Plan(Random random)
@@ -41,7 +46,27 @@ internal sealed class RandomTransactions : TypedWorkload
             }
         }
 
+        // A seeded fault needs no random queries, and must be named by the step that it has spoiled.
+        if (Setup.Seeded == Anomaly.None && random.Next(2) == 0)
+        {
+            steps.Insert(random.Next(steps.Count + 1), new Step(StepKind.Query, 0, random.Next(), []));
+            steps.Insert(0, new Step(StepKind.QueryBefore, 0, random.Next(), []));
+        }
+
         return [.. steps];
+    }
+
+    public override async Task<Step[]> RunBeforeAsync(Step[] plan)
+    {
+        if (plan[0].Kind != StepKind.QueryBefore)
+        {
+            return plan;
+        }
+
+        // On a member or an observer, the query then takes several steps, and writes come between them.
+        ScanStep.RecordsInStep.Value = Random.Shared.Next(1, Keys);
+        (string[] seen, Revision at) = await new RandomQuery(plan[0].Number).RunAloneAsync(rows);
+        return [plan[0] with { Seen = seen, Revision = at.Number }, .. plan[1..]];
     }
 
     public override async Task<Step[]> RunAsync(LoomTransaction t, TransactionRecord plan)
@@ -67,6 +92,10 @@ internal sealed class RandomTransactions : TypedWorkload
             {
                 t.Delete(rows, step.Key);
             }
+            else if (step.Kind == StepKind.QueryBefore)
+            {
+                seen = step.Seen;
+            }
             else
             {
                 // Both ways to read: through the transaction, and plainly.
@@ -89,8 +118,8 @@ internal sealed class RandomTransactions : TypedWorkload
         return
         [
             .. model.Found,
-            .. await CompareAsync(rows.All().AtRevision(end), model.Rows),
-            .. await CompareAsync(byGroup.All().AtRevision(end), model.Rows),
+            .. await CompareAsync(rows.AtRevision(end), model.Rows),
+            .. await CompareAsync(rows.OrderBy(row => row.Group).AtRevision(end), model.Rows),
         ];
     }
 
@@ -138,16 +167,23 @@ internal sealed class RandomTransactions : TypedWorkload
             return row is null ? [] : [$"{step.Key}={row.Stamp}"];
         }
 
+        if (step.Kind == StepKind.Query)
+        {
+            return await new RandomQuery(step.Number).RunAsync(t?.Query(rows) ?? rows);
+        }
+
         LoomQuery<int, Row> query =
-            step.Kind == StepKind.Index ? byGroup.EqualTo(step.Number) : rows.InRange(step.Key, step.Number);
+            step.Kind == StepKind.Index
+                ? rows.Where(row => row.Group == step.Number)
+                : rows.Where((key, _) => key >= step.Key && key < step.Number);
         query = t?.Query(query) ?? query;
         if (step.Kind == StepKind.Count)
         {
             return [$"{await query.CountAsync()}"];
         }
 
-        LoomPage<int, Row> page = await (
-            step.Kind == StepKind.Last ? query.Descending().ToPageAsync(1) : query.ToPageAsync(Keys)
+        Page<LoomRecord<int, Row>> page = await (
+            step.Kind == StepKind.Last ? query.Reverse().WithKeys().ToPageAsync(1) : query.WithKeys().ToPageAsync(Keys)
         );
         return [.. page.Items.Select(record => $"{record.Key}={record.Value.Stamp}")];
     }

@@ -4,18 +4,27 @@ namespace Loom.Scenarios.Typed;
 
 /// <summary>
 /// Runs <see cref="RandomTransactions"/> one after the other on a dictionary, in the order of their revisions. Each read
-/// must see there what it saw in the cluster.
+/// must see there what it saw in the cluster. A query outside a transaction must see the rows as of its own revision.
 /// </summary>
 internal sealed class SerialChecker
 {
     private readonly SortedDictionary<int, Row> rows = [];
 
-    public SerialChecker(IEnumerable<TransactionRecord> serial)
+    public SerialChecker(IReadOnlyList<TransactionRecord> serial)
     {
+        Queue<Step> queries = new(
+            serial
+                .SelectMany(one => one.Steps)
+                .Where(step => step.Kind == StepKind.QueryBefore)
+                .OrderBy(step => step.Revision)
+        );
         foreach (TransactionRecord transaction in serial)
         {
+            CheckQueries(queries, before: transaction.Revision);
             Run(transaction);
         }
+
+        CheckQueries(queries, before: long.MaxValue);
     }
 
     public List<Finding> Found { get; } = [];
@@ -26,11 +35,30 @@ internal sealed class SerialChecker
     public static int KeyOf(string seen) => int.Parse(seen.Split('=')[0], CultureInfo.InvariantCulture);
 
     private static Anomaly Classify(TransactionRecord transaction, Step read, string[] expected) =>
-        read.Kind == StepKind.Count
+        read.Kind == StepKind.Query ? Anomaly.WrongQuery
+        : read.Kind == StepKind.Count
         || (read.Kind != StepKind.Get && !expected.Select(KeyOf).SequenceEqual(read.Seen.Select(KeyOf)))
             ? Anomaly.Phantom
         : transaction.Steps.Any(step => step.Writes && step.Key == read.Key) ? Anomaly.LostUpdate
         : Anomaly.WriteSkew;
+
+    private void CheckQueries(Queue<Step> queries, long before)
+    {
+        while (queries.TryPeek(out Step? query) && query.Revision < before)
+        {
+            queries.Dequeue();
+            string[] expected = Read(query);
+            if (!expected.SequenceEqual(query.Seen))
+            {
+                Found.Add(
+                    new Finding(
+                        Anomaly.WrongQuery,
+                        $"the query with seed {query.Number} at revision {query.Revision} saw [{string.Join(' ', query.Seen)}], not [{string.Join(' ', expected)}]"
+                    )
+                );
+            }
+        }
+    }
 
     private void Run(TransactionRecord transaction)
     {
@@ -44,7 +72,11 @@ internal sealed class SerialChecker
             {
                 rows.Remove(step.Key);
             }
-            else if (Read(step) is var expected && !expected.SequenceEqual(step.Seen))
+            else if (
+                step.Kind != StepKind.QueryBefore
+                && Read(step) is var expected
+                && !expected.SequenceEqual(step.Seen)
+            )
             {
                 Found.Add(
                     new Finding(
@@ -58,6 +90,11 @@ internal sealed class SerialChecker
 
     private string[] Read(Step step)
     {
+        if (step.Kind is StepKind.Query or StepKind.QueryBefore)
+        {
+            return new RandomQuery(step.Number).Expect(rows);
+        }
+
         string[] found =
         [
             .. rows.Where(row =>

@@ -30,17 +30,14 @@ internal sealed class SignUps : TypedWorkload
         withoutIndexes = new(setup.Store, setup.Map);
         if (setup.Version == 1)
         {
-            LoomIndex<int, int, User> byNumber = users.AddIndex("login", user => user.Number, unique: unique);
-            findByLogin = user => byNumber.EqualTo(user.Number);
+            users.AddIndex("login", user => user.Number, unique: unique);
+            findByLogin = wanted => users.Where(user => user.Number == wanted.Number);
         }
         else
         {
-            LoomIndex<string, int, User> byAddress = users.AddIndex(
-                "login",
-                user => user.Address.ToLowerInvariant(),
-                unique: unique
-            );
-            findByLogin = user => byAddress.EqualTo(user.Address.ToLowerInvariant());
+            users.AddIndex("login", user => user.Address.ToLowerInvariant(), unique: unique);
+            findByLogin = wanted =>
+                users.Where(user => user.Address.ToLowerInvariant() == wanted.Address.ToLowerInvariant());
             users.AddIndex("city", user => user.City);
         }
 
@@ -74,8 +71,8 @@ internal sealed class SignUps : TypedWorkload
         Step[] steps = [.. plan.Steps];
         if (steps[0] is { Kind: StepKind.Index } login)
         {
-            LoomPage<int, User> found = await t.Query(findByLogin(OldUser(login.Key))).ToPageAsync(2);
-            steps[0] = login with { Seen = [.. found.Items.Select(user => $"{user.Key}")] };
+            List<int> found = await t.Query(findByLogin(OldUser(login.Key))).Select((id, _) => id).ToListAsync();
+            steps[0] = login with { Seen = [.. found.Select(id => $"{id}")] };
         }
 
         Step write = steps[^1];
@@ -120,7 +117,7 @@ internal sealed class SignUps : TypedWorkload
             model[step.Key] = UserOf(step);
         }
 
-        return [.. found, .. await CompareAsync(users.InRange(0, Users).AtRevision(end), model)];
+        return [.. found, .. await CompareAsync(users.Where((id, _) => id >= 0 && id < Users).AtRevision(end), model)];
     }
 
     private static User UserOf(Step put) => User.Of(put.Number, city: put.Number % 3);

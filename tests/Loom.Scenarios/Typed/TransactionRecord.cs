@@ -9,6 +9,12 @@ internal enum StepKind
     Index,
     Put,
     Delete,
+
+    /// <summary>A <see cref="RandomQuery"/> in the transaction.</summary>
+    Query,
+
+    /// <summary>A <see cref="RandomQuery"/> that runs before the transaction, and is no part of it.</summary>
+    QueryBefore,
 }
 
 /// <summary>What a checker can find. A process can be told to cause most of them on purpose.</summary>
@@ -24,6 +30,7 @@ internal enum Anomaly
     FailedButApplied,
     WrongState,
     WrongIndex,
+    WrongQuery,
     Duplicate,
     UnexpectedError,
     Stall,
@@ -52,10 +59,13 @@ internal sealed record Row(int Group, string Stamp);
 
 /// <param name="Kind">What the step does.</param>
 /// <param name="Key">The key, or the first key of the range.</param>
-/// <param name="Number">The end of the range, or the group or number that is put, added or looked up.</param>
+/// <param name="Number">The end of the range, the seed of a query, or the group or number that is put, added or looked up.</param>
 /// <param name="Seen">Of a read: "key=stamp" for each record, or the count.</param>
 internal sealed record Step(StepKind Kind, int Key, int Number, string[] Seen)
 {
+    /// <summary>The revision that a <see cref="StepKind.QueryBefore"/> has read.</summary>
+    public long Revision { get; init; }
+
     public bool Writes => Kind is StepKind.Put or StepKind.Delete;
 }
 

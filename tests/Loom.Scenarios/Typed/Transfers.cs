@@ -63,7 +63,7 @@ internal sealed class Transfers(WorkloadSetup setup) : TypedWorkload(setup)
             }
         }
 
-        return [.. found, .. await CompareAsync(accounts.All().AtRevision(end), model)];
+        return [.. found, .. await CompareAsync(accounts.AtRevision(end), model)];
     }
 
     private async Task<long> BookAsync(LoomTransaction t, Step step)

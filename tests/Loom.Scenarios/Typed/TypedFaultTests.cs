@@ -4,7 +4,7 @@ using NUnit.Framework;
 namespace Loom.Scenarios.Typed;
 
 /// <summary>
-/// The fault test of the typed layer (rules X1 to X7), in real processes with each kind of store. The seeded faults show
+/// The fault test of the typed layer (rules X1 to X7, and X9), in real processes with each kind of store. The seeded faults show
 /// that the workloads meet each anomaly, and that the checker finds it. It measures stalls, so it runs alone.
 /// </summary>
 [Category(Tier.Slow)]

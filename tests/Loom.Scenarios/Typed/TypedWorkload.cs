@@ -24,6 +24,9 @@ internal abstract class TypedWorkload(WorkloadSetup setup)
     /// <summary>Draws the steps of one transaction.</summary>
     public abstract Step[] Plan(Random random);
 
+    /// <summary>Makes those steps of a plan that come before its transaction, and returns all steps.</summary>
+    public virtual Task<Step[]> RunBeforeAsync(Step[] plan) => Task.FromResult(plan);
+
     /// <summary>Is the transaction's function. It returns the steps that it has made, with what they have seen.</summary>
     public abstract Task<Step[]> RunAsync(LoomTransaction t, TransactionRecord plan);
 
@@ -37,7 +40,7 @@ internal abstract class TypedWorkload(WorkloadSetup setup)
     protected static async Task<Finding[]> CompareAsync<T>(LoomQuery<int, T> query, IReadOnlyDictionary<int, T> model)
     {
         List<KeyValuePair<int, T>> stored = await query
-            .Select(one => KeyValuePair.Create(one.Key, one.Value))
+            .Select((key, value) => KeyValuePair.Create(key, value))
             .ToListAsync();
         return stored.Count == model.Count && !model.Except(stored).Any()
             ? []

@@ -63,18 +63,15 @@ internal static class GoldenShop
     /// <summary>Checks all that was stored, changes it, and runs the workflows to their ends.</summary>
     public static async Task ContinueAsync(LoomStore store)
     {
-        (LoomMap<long, Customer> customers, LoomIndex<string, long, Customer> byCity) = MapOf(store);
-        Assert.That(
-            await customers.ListAsync().Select(one => one.Value).ToListAsync(),
-            Is.EqualTo(Enumerable.Range(2, 19).Select(CustomerOf))
-        );
+        LoomMap<long, Customer> customers = MapOf(store);
+        Assert.That(await customers.ToListAsync(), Is.EqualTo(Enumerable.Range(2, 19).Select(CustomerOf)));
         await Assert.ThatAsync(
             () => customers.InsertAsync(99, CustomerOf(2)),
             Throws.InstanceOf<UniqueViolationException>()
         );
         await customers.PutAsync(2, CustomerOf(2) with { City = "city 0" });
         Assert.That(
-            await byCity.EqualTo("city 0").Select(one => one.Key).ToListAsync(),
+            await customers.Where(customer => customer.City == "city 0").KeysThroughAsync("city"),
             Is.EqualTo([2, 5, 10, 15, 20])
         );
 
@@ -101,7 +98,7 @@ internal static class GoldenShop
 
     private static async Task FillAsync(LoomStore store)
     {
-        LoomMap<long, Customer> customers = MapOf(store).Customers;
+        LoomMap<long, Customer> customers = MapOf(store);
         for (int id = 1; id <= 20; id++)
         {
             await customers.InsertAsync(id, CustomerOf(id));
@@ -129,11 +126,12 @@ internal static class GoldenShop
         await worker;
     }
 
-    private static (LoomMap<long, Customer> Customers, LoomIndex<string, long, Customer> ByCity) MapOf(LoomStore store)
+    private static LoomMap<long, Customer> MapOf(LoomStore store)
     {
         LoomMap<long, Customer> customers = store.Map<long, Customer>("customers");
         customers.AddIndex("email", customer => customer.Email, unique: true);
-        return (customers, customers.AddIndex("city", customer => customer.City));
+        customers.AddIndex("city", customer => customer.City);
+        return customers;
     }
 
     private static Customer CustomerOf(int id) =>

@@ -70,7 +70,7 @@ internal sealed class MapCommandTests : WithMaps
 
         await map.PutAsync("00000000000000000042", 3);
         CommandRun refused = await MapAsync("del", "codes", "42");
-        Assert.That((refused.Code, await map.CountAsync()), Is.EqualTo((2, 3L)));
+        Assert.That((refused.Code, await map.CountAsync()), Is.EqualTo((2, 3)));
         Assert.That(refused.Error, Does.Contain("'\"00000000000000000042\"' or '\"42\"'"));
         await OutputAsync("del", "codes", "\"42\"");
         Assert.That((map.Get("42"), map.Get("00000000000000000042")), Is.EqualTo((0, 3)));
@@ -100,7 +100,7 @@ internal sealed class MapCommandTests : WithMaps
         map.AddIndex("text", each => each.Text);
         map.AddIndex("first", each => each.First);
         map.AddIndex("times", each => each.Times);
-        foreach (int n in (int[])[1, 10])
+        foreach (int n in (int[])[1, 2, 3, 10])
         {
             await map.PutAsync(
                 n,
@@ -112,30 +112,40 @@ internal sealed class MapCommandTests : WithMaps
             );
         }
 
-        string[][] searches =
+        (string Index, string Filter)[] searches =
         [
-            ["text", "1, x"],
-            ["first", "1"],
-            ["first", "1,-1,0.50,0.1,0.1,null"],
-            ["times", "2026-01-31T13:00:00+01:00,2026-01-01,01:00:00,01:05,true"],
+            ("text", "Text == \"1, x\""),
+            ("first", "First.Item1 == '1'"),
+            (
+                "first",
+                "First.Item1 == '1' && First.Item2 == -1 && First.Item3 == 0.50 && First.Item4 == 0.1 && First.Item5 == 0.1 && First.Item6 == null"
+            ),
+            (
+                "times",
+                "Times.Item1 == '2026-01-31T13:00:00+01:00' && Times.Item2 == '2026-01-01' && Times.Item3 == '01:00:00' && Times.Item4 == '01:05' && Times.Item5"
+            ),
         ];
-        foreach (string[] search in searches)
+        foreach ((string index, string filter) in searches)
         {
-            Assert.That(KeysOf(await OutputAsync(["find", "m", .. search])), Is.EqualTo(new[] { "1" }), search[1]);
+            Assert.That(KeysOf(await OutputAsync("find", "m", "--where", filter)), Is.EqualTo(new[] { "1" }), filter);
+            Assert.That(
+                await OutputAsync("find", "m", "--where", filter, "--explain"),
+                Does.StartWith($"index\t{index}\n")
+            );
         }
 
-        Assert.That((await MapAsync("find", "m", "text", "1")).Code, Is.EqualTo(3));
-        Assert.That((await MapAsync("find", "m", "times", "01/02/2026")).Code, Is.EqualTo(2));
+        Assert.That((await MapAsync("find", "m", "--where", "Text == '1'")).Code, Is.EqualTo(3));
+        Assert.That((await MapAsync("find", "m", "--where", "Times.Item1 == '01/02/2026'")).Code, Is.EqualTo(2));
     }
 
     [Test]
     public async Task A_correction_keeps_the_indexes_or_is_refused()
     {
-        (LoomMap<long, Customer> map, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
         CommandRun corrected = await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"zoe@y"}""");
         Assert.That(corrected.Code, Is.Zero, corrected.Error);
         Assert.That(corrected.Error, Does.Contain("no longer has: City"));
-        Assert.That((await MapAsync("find", "customers", "email", "zoe@x")).Code, Is.EqualTo(3));
+        Assert.That((await MapAsync("find", "customers", "--where", "Email == 'zoe@x'")).Code, Is.EqualTo(3));
         Assert.That(
             (await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"ann@x"}""")).Error,
             Does.Contain("LOOM1090")
@@ -144,15 +154,18 @@ internal sealed class MapCommandTests : WithMaps
             (await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":7}""")).Error,
             Does.Contain("LOOM1093")
         );
-        Assert.That((await byEmail.EqualTo("zoe@y").FirstOrDefaultAsync())?.Key, Is.EqualTo(42));
+        Assert.That(await KeyByEmailAsync(map, "zoe@y"), Is.EqualTo(42));
         await map.UpdateAsync(42, old => old! with { City = "Bergen" });
-        Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "zoe@y")), Is.EqualTo(new[] { "42" }));
+        Assert.That(
+            KeysOf(await OutputAsync("find", "customers", "--where", "Email == 'zoe@y'")),
+            Is.EqualTo(new[] { "42" })
+        );
     }
 
     [Test]
     public async Task A_duplicate_that_is_older_than_its_index_is_listed_and_can_be_deleted()
     {
-        (_, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
+        (_, LoomIndex byEmail) = await AddCustomersAsync();
         await OutputAsync("drop-index", "customers", "email");
         await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"ann@x"}""");
         Assert.That(async () => await byEmail.RebuildAsync(), Throws.TypeOf<UniqueViolationException>());
@@ -161,30 +174,39 @@ internal sealed class MapCommandTests : WithMaps
             await OutputAsync("indexes", "customers"),
             Does.Match("has duplicates\nduplicates\t1 .*\nduplicates\t7 and 42\n")
         );
-        Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "ann@x")), Is.EqualTo(new[] { "7", "42" }));
+        Assert.That(
+            KeysOf(await OutputAsync("find", "customers", "--where", "Email == 'ann@x'")),
+            Is.EqualTo(new[] { "7", "42" })
+        );
         await OutputAsync("del", "customers", "00000000000000000042");
         await byEmail.RebuildAsync();
         Assert.That(await OutputAsync("list"), Is.EqualTo("customers\t1\temail (built)\n"));
     }
 
     [Test]
-    public async Task Find_refuses_an_index_that_is_not_built_and_the_index_can_be_dropped()
+    public async Task Find_passes_over_an_index_that_is_not_built_and_the_index_can_be_dropped()
     {
         await AddCustomersAsync();
         IndexDefinition changed = new("email", "string", IsUnique: false, new([new(TermKind.Key) { Form = "string" }]));
 
-        // No entry can hold so long a key, so the build stops there. The other index has no entry for a null.
+        // No entry can hold so long a key. So only a map without indexes takes it, and each build stops there.
+        IndexDefinition original = Node.Store.IndexesOf("customers").Single().Definition;
+        await OutputAsync("drop-index", "customers", "email");
         await PutAsync("customers/r/".PadRight(OperationLimits.MaxKeyBytes, 'x'), """{"Email":null}""");
+        await Node.Store.ApplyAsync(IndexOperation.Define(new("customers"), original));
         await Node.Store.ApplyAsync(IndexOperation.Define(new("customers"), changed));
         await Wait.UntilAsync(() => Node.Store.IndexesOf("customers").Any(index => index.Problem is not null));
         Assert.That(await OutputAsync("indexes", "customers"), Does.Contain("build failed\nproblem\t"));
 
-        Assert.That((await MapAsync("find", "customers", "email", "ann@x")).Error, Does.Contain(changed.Id));
-        CommandRun refused = await MapAsync("find", "customers", changed.Id, "ann@x");
-        Assert.That(refused, Has.Property("Code").EqualTo(1).And.Property("Error").Contains("is not built"));
-
+        Assert.That((await MapAsync("drop-index", "customers", "email")).Error, Does.Contain(changed.Id));
         await OutputAsync("drop-index", "customers", changed.Id);
-        Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "ann@x")), Is.EqualTo(new[] { "7" }));
+        string[] find = ["find", "customers", "--where", "Email == 'ann@x'"];
+        Assert.That(KeysOf(await OutputAsync(find)), Is.EqualTo(new[] { "7" }));
+        Assert.That(
+            await OutputAsync([.. find, "--explain"]),
+            Does.StartWith("index\tnone\n").And.Contains("'email' would help")
+        );
+
         await OutputAsync("drop-index", "customers", "email");
         Assert.That(Node.Store.Range(KeyRange.Prefix("customers/")).TotalCount, Is.EqualTo(3));
     }
@@ -210,7 +232,7 @@ internal sealed class MapCommandTests : WithMaps
     public async Task A_put_of_a_new_key_says_how_to_add_the_record()
     {
         const string Bob = """{"Name":"Bob","Email":"bob@x"}""";
-        (_, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
         CommandRun refused = await MapAsync("put", "customers", "43", Bob);
         Assert.That(refused.Code, Is.EqualTo(3));
 
@@ -227,7 +249,7 @@ internal sealed class MapCommandTests : WithMaps
             ("FILE", shell.At("new"))
         );
 
-        Assert.That((await byEmail.EqualTo("bob@x").FirstOrDefaultAsync())?.Key, Is.EqualTo(43));
+        Assert.That(await KeyByEmailAsync(map, "bob@x"), Is.EqualTo(43));
     }
 
     [TestCase("""{"Name":"Zoë",""")]
@@ -298,7 +320,7 @@ internal sealed class MapCommandTests : WithMaps
         );
 
         await LoomAsync("""put customers/r/00000000000000000042 {"Name":"Zoe","Email":"zoe@y"}""");
-        Assert.That(KeysOf(await OutputAsync("find", "customers", "email", "zoe@y")), Is.EqualTo(["42"]));
+        Assert.That(KeysOf(await OutputAsync("find", "customers", "--where", "Email == 'zoe@y'")), Is.EqualTo(["42"]));
     }
 
     private sealed record EachType(

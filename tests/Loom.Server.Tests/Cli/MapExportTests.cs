@@ -91,7 +91,7 @@ internal sealed class MapExportTests : WithMaps
     [Test]
     public async Task An_import_keeps_existing_records_unless_it_is_told_to_overwrite()
     {
-        (LoomMap<long, Customer> map, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
         string export = await OutputAsync("export", "customers");
         await map.DeleteAsync(7);
         await map.UpdateAsync(42, old => old! with { Email = "zoe@y" });
@@ -100,11 +100,11 @@ internal sealed class MapExportTests : WithMaps
         Assert.That((first.Code, first.Output), Is.EqualTo((4, "1 written, 0 unchanged, 0 expired, 1 kept\n")));
         Assert.That(first.Error, Does.Contain("kept them: 42").And.Contain("--overwrite"));
         Assert.That(map.Get(42)!.Email, Is.EqualTo("zoe@y"));
-        Assert.That((await byEmail.EqualTo("ann@x").FirstOrDefaultAsync())?.Key, Is.EqualTo(7));
+        Assert.That(await KeyByEmailAsync(map, "ann@x"), Is.EqualTo(7));
 
         CommandRun second = await ImportAsync("customers", export, "--overwrite");
         Assert.That((second.Code, second.Output), Is.EqualTo((0, "1 written, 1 unchanged, 0 expired, 0 kept\n")));
-        Assert.That((await byEmail.EqualTo("zoe@x").FirstOrDefaultAsync())?.Key, Is.EqualTo(42));
+        Assert.That(await KeyByEmailAsync(map, "zoe@x"), Is.EqualTo(42));
     }
 
     [Test]

@@ -11,7 +11,7 @@ internal sealed class RevertTests : WithReverts
     [Test]
     public async Task The_command_that_a_delete_prints_brings_a_whole_map_back_with_its_indexes_and_can_be_undone()
     {
-        (_, LoomIndex<string, long, Customer> byEmail) = await AddCustomersAsync();
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
         string[] before = All();
 
         CommandRun deleted = await LoomAsync("del customers/ --prefix");
@@ -19,7 +19,7 @@ internal sealed class RevertTests : WithReverts
 
         Assert.That(reverted.Output, Does.Contain("keys that come back: 2").And.EndWith("2 of 2 keys written\n"));
         Assert.That(All(), Is.EqualTo(before));
-        Assert.That((await byEmail.EqualTo("zoe@x").FirstOrDefaultAsync())?.Key, Is.EqualTo(42));
+        Assert.That(await KeyByEmailAsync(map, "zoe@x"), Is.EqualTo(42));
         await FollowAsync(reverted);
         Assert.That(All(), Is.Empty);
     }
@@ -49,7 +49,10 @@ internal sealed class RevertTests : WithReverts
 
         Assert.That((await FollowAsync(deleted)).Output, Does.EndWith("2 of 2 keys written\n"));
         Assert.That(All(), Is.EqualTo(before));
-        Assert.That((await MapAsync("find", "a/users", "email", "ann@x")).Code, Is.EqualTo(isDropped ? 3 : 0));
+        Assert.That(
+            await OutputAsync("find", "a/users", "--where", "Email == 'ann@x'", "--explain"),
+            Does.StartWith($"index\t{(isDropped ? "none" : "email")}\nread\t1\nused\t1\n")
+        );
     }
 
     [Test]
@@ -57,7 +60,7 @@ internal sealed class RevertTests : WithReverts
     public async Task A_user_with_rights_to_only_some_records_reverts_those()
     {
         LoomMap<string, Customer> map = new(Node.Store, "users");
-        LoomIndex<string, string, Customer> byEmail = map.AddIndex("email", customer => customer.Email);
+        map.AddIndex("email", customer => customer.Email);
         await map.PutAsync("own/1", new("Ann", "ann@x"));
         long good = Now;
         EnableUsers();
@@ -69,7 +72,7 @@ internal sealed class RevertTests : WithReverts
         CommandRun reverted = await LoomAsync(revert + " --outside keep");
 
         Assert.That((deleted.Output, reverted.Code), Is.EqualTo(("1\n", 0)), reverted.Error);
-        Assert.That(await byEmail.EqualTo("ann@x").CountAsync(), Is.EqualTo(1));
+        Assert.That(await KeyByEmailAsync(map, "ann@x"), Is.EqualTo("own/1"));
     }
 
     [Test]
@@ -218,13 +221,14 @@ internal sealed class RevertTests : WithReverts
         await old.DeleteAsync(7);
         LoomMap<long, Customer> map = new(Node.Store, "customers");
         map.AddIndex("email", customer => customer.Email, unique: true);
-        LoomIndex<string, long, Customer> byName = map.AddIndex("name", customer => customer.Name, unique: true);
+        LoomIndex byName = map.AddIndex("name", customer => customer.Name, unique: true);
         await byName.RebuildAsync();
         await map.PutAsync(8, new("Bob", "bob@x"));
 
         CommandRun run = await LoomAsync($"revert customers --map --rev {good} --until-rev {good + 1} --yes");
 
-        Assert.That(await byName.EqualTo("Ann").CountAsync(), Is.EqualTo(1), run.Error);
+        QueryExplanation found = await map.Where(customer => customer.Name == "Ann").ExplainAsync();
+        Assert.That((found.IndexName, found.RecordsUsed), Is.EqualTo(("name", 1L)), run.Error);
     }
 
     [Test]
@@ -267,7 +271,7 @@ internal sealed class RevertTests : WithReverts
         await CorrectAsync("customers", "7", "{}");
 
         Assert.That(All(), Has.None.Contains("ann@x"));
-        Assert.That((await MapAsync("find", "customers", "email", "ann@x")).Output, Is.Empty);
+        Assert.That((await MapAsync("find", "customers", "--where", "Email == 'ann@x'")).Output, Is.Empty);
     }
 
     [TestCase("-1h", 0, "2026-12-24T09:00:00Z")]

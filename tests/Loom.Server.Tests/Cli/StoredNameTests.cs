@@ -32,7 +32,7 @@ internal sealed class StoredNameTests : WithMaps
     {
         string name = hasControlCodes ? Bold : "ann's $shop";
         await AddMapAsync(name);
-        string advice = (await MapAsync("find", name, "missing", "1")).Error.Split("hint: ")[1].Split(" shows")[0];
+        string advice = (await MapAsync("drop-index", name, "missing")).Error.Split("hint: ")[1].Split(" shows")[0];
         using Shell shell = new(Node.Endpoint);
         await File.WriteAllTextAsync(shell.At("advice"), advice);
 

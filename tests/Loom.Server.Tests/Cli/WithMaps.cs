@@ -8,13 +8,22 @@ internal sealed record Customer(string Name, string Email, string City = "Oslo")
 internal abstract class WithMaps : WithNode
 {
     /// <summary>Two customers, 42 and 7, with a unique index.</summary>
-    protected async Task<(LoomMap<long, Customer> Map, LoomIndex<string, long, Customer> ByEmail)> AddCustomersAsync()
+    protected async Task<(LoomMap<long, Customer> Map, LoomIndex ByEmail)> AddCustomersAsync()
     {
         LoomMap<long, Customer> map = new(Node.Store, "customers");
-        LoomIndex<string, long, Customer> byEmail = map.AddIndex("email", customer => customer.Email, unique: true);
+        LoomIndex byEmail = map.AddIndex("email", customer => customer.Email, unique: true);
         await map.PutAsync(42, new("Zoë", "zoe@x"));
         await map.PutAsync(7, new("Ann", "ann@x"));
         return (map, byEmail);
+    }
+
+    /// <summary>Returns the key of the customer with an address, and checks that the index has found it.</summary>
+    protected static async Task<TKey> KeyByEmailAsync<TKey>(LoomMap<TKey, Customer> map, string email)
+        where TKey : notnull
+    {
+        LoomQuery<TKey, Customer> query = map.Where(customer => customer.Email == email);
+        Assert.That((await query.ExplainAsync()).IndexName, Is.EqualTo("email"));
+        return (await query.WithKeys().SingleAsync()).Key;
     }
 
     protected Task<CommandRun> MapAsync(params string[] words) =>

@@ -17,7 +17,7 @@ internal sealed class IndexSightTests
     private LoomStore store = null!;
     private NodeServer server = null!;
     private LoomMap<string, Customer> users = null!;
-    private LoomIndex<string, string, Customer> byEmail = null!;
+    private LoomIndex byEmail = null!;
 
     [SetUp]
     public async Task StartAsync()
@@ -64,15 +64,16 @@ internal sealed class IndexSightTests
         await Assert.ThatAsync(() => byEmail.RebuildAsync(), ErrorCode.IsThrown(LoomErrorCode.IndexNotBuilt));
 
         string details = await FollowAsync(await UntilFoundAsync("index-not-built"), "loom map indexes MAP");
-        Assert.That(details, Does.Match("queries fail\n.*bob and cy.*loom map put.*loom map del"));
+        Assert.That(details, Does.Match("not usable\n.*bob and cy.*loom map put.*loom map del"));
         Assert.That((await MapAsync("list", "-o", "json")).Output, Does.Contain("2 records"));
-        CommandRun partial = await MapAsync("find", "users", "email", "ann@x");
+        CommandRun partial = await MapAsync("find", "users", "--where", "Email == 'ann@x'");
         Assert.That((partial.Code, partial.Output.Split('\t')[0]), Is.EqualTo((8, "ann")), partial.Error);
 
         await MapAsync("put", "users", "bob", """{"Name":"Bob","Email":"bob@x"}""", "--if-revision", $"{bob.Number}");
         await MapAsync("del", "users", "cy");
         await UntilWellAsync();
-        Assert.That(await byEmail.EqualTo("bob@x").CountAsync(), Is.EqualTo(1));
+        QueryExplanation found = await users.Where(user => user.Email == "bob@x").ExplainAsync();
+        Assert.That((found.IndexName, found.RecordsUsed), Is.EqualTo(("email", 1L)));
     }
 
     [Test]

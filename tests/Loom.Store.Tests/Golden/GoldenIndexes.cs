@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Loom.Core.Model;
 using Loom.Store.Commands;
 using Loom.Store.Model;
@@ -12,7 +11,8 @@ namespace Loom.Store.Tests.Golden;
 internal static class GoldenIndexes
 {
     private static readonly MapKeys Map = new("m");
-    private static readonly IndexTerm Record = new(TermKind.Record);
+    private static readonly Term Record = new(TermKind.Record);
+    private static readonly Term Element = new(TermKind.Element);
 
     public static void Lifetime(GoldenLog log)
     {
@@ -85,9 +85,10 @@ internal static class GoldenIndexes
             "\"01:02:03\"",
             "\"0f8fad5b-d9cb-469f-a165-70867728950e\"",
             "[\"a\"]",
+            "[1,2,4]",
             "{\"A\":\"7\"}",
         ];
-        foreach ((int map, IndexTerm term) in Terms().Index())
+        foreach ((int map, Term term) in Terms().Index())
         {
             log.Add(RawIndexes.OfTags($"m{map}", "x", term));
             foreach (string value in values)
@@ -97,32 +98,55 @@ internal static class GoldenIndexes
         }
     }
 
-    private static IndexTerm[] Terms()
+    /// <summary>Returns terms over one element of a record. Together they use each kind of term.</summary>
+    public static Term[] Terms() => [.. Reads(), .. OfTexts(), .. OfNumbers(), .. OfTimes(), .. Loops()];
+
+    private static Term[] Reads()
     {
-        IndexTerm element = new(TermKind.Element);
-        IndexTerm text = RawIndexes.Tag;
-        IndexTerm constant = Text(new(TermKind.Constant) { Value = JsonElement.Parse("\"m\"") });
-        IndexTerm less = new(TermKind.Less, text, constant);
-        IndexTerm atMost = new(TermKind.LessOrEqual, text, constant);
+        Dictionary<string, decimal> numbers = new() { ["m"] = 3 };
         return
         [
-            .. typeof(KeyForms).GetFields().Select(form => text with { Form = (string?)form.GetValue(null) }),
-            text with
+            .. typeof(KeyForms).GetFields().Select(form => Read(Element, (string)form.GetValue(null)!)),
+            Read(Element, KeyForms.Integer) with
             {
-                Form = KeyForms.Integer,
-                Numbers = new Dictionary<string, decimal> { ["m"] = 3 },
+                Numbers = numbers,
             },
+            new(TermKind.KnownFlags, Element) { Numbers = numbers },
+            new(TermKind.EnumName, Element),
             new(TermKind.Key) { Form = KeyForms.String },
-            Text(new(TermKind.Member, element) { Name = "a", IgnoresCase = true }),
-            Text(new(TermKind.Member, element) { Name = "a", Value = JsonElement.Parse("\"default\"") }),
-            Text(new(TermKind.RequiredMember, element) { Name = "a" }),
-            Text(new(TermKind.Item, element)),
-            new(TermKind.Length, element),
-            new(TermKind.Length, text),
-            new(TermKind.Lower, text),
-            new(TermKind.Upper, text),
-            new(TermKind.Trim, text),
-            new(TermKind.Not, new IndexTerm(TermKind.IsNull, element)),
+            new(TermKind.Column),
+            Read(new(TermKind.Member, Element) { Name = "a", IgnoresCase = true }),
+            Read(new(TermKind.Member, Element) { Name = "a", Value = Scalar.OfJson(Utf8("\"default\"")) }),
+            Read(new(TermKind.RequiredMember, Element) { Name = "a" }),
+            Read(new(TermKind.Item, Element)),
+            new(TermKind.Length, Element),
+            new(TermKind.Not, new Term(TermKind.In, Element) { Values = [Scalar.Null] }),
+        ];
+    }
+
+    private static Term[] OfTexts()
+    {
+        Term text = Read(Element);
+        Term constant = Term.Of(Scalar.Of("m"));
+        Term less = new(TermKind.Less, text, constant);
+        Term atMost = new(TermKind.LessOrEqual, text, constant);
+        TermKind[] ofOne = [TermKind.Length, TermKind.Lower, TermKind.Upper, TermKind.Trim];
+        TermKind[] ofTwo =
+        [
+            TermKind.CompareOrdinal,
+            TermKind.Contains,
+            TermKind.StartsWith,
+            TermKind.EndsWith,
+            TermKind.IndexOf,
+            TermKind.Concat,
+        ];
+        return
+        [
+            .. ofOne.Select(kind => new Term(kind, text)),
+            .. ofTwo.Select(kind => new Term(kind, text, Term.Of(Scalar.Of("1")))),
+            new(TermKind.Substring, text, Integer(1), Integer(3)),
+            new(TermKind.Replace, text, Term.Of(Scalar.Of("a")), Term.Of(Scalar.Of("bb"))),
+            new(TermKind.In, text) { Values = [Scalar.Of("m"), Scalar.Null] },
             new(TermKind.And, less, atMost),
             new(TermKind.Or, less, atMost),
             new(
@@ -132,7 +156,69 @@ internal static class GoldenIndexes
                 new(TermKind.Coalesce, text, constant)
             ),
         ];
-
-        static IndexTerm Text(IndexTerm json) => new(TermKind.Read, json) { Form = KeyForms.String };
     }
+
+    private static Term[] OfNumbers()
+    {
+        Term integer = Read(Element, KeyForms.Integer);
+        Term exact = Read(Element, KeyForms.Decimal);
+        TermKind[] operators =
+        [
+            TermKind.Add,
+            TermKind.Subtract,
+            TermKind.Multiply,
+            TermKind.Divide,
+            TermKind.Remainder,
+        ];
+        return
+        [
+            .. operators.Select(kind => new Term(kind, exact, Term.Of(Scalar.Of(0.7m))) { Form = KeyForms.Decimal }),
+            new(TermKind.Divide, Read(Element, KeyForms.Double), Term.Of(Scalar.Of(7.0))) { Form = KeyForms.Float },
+            Byte(new(TermKind.Multiply, integer, Integer(300))),
+            Byte(new(TermKind.Divide, integer, Integer(0))),
+            Byte(new(TermKind.BitAnd, integer, Integer(6))),
+            Byte(new(TermKind.BitOr, integer, Integer(6))),
+            Byte(new(TermKind.Convert, exact)),
+            new(TermKind.Convert, exact) { Form = KeyForms.Double },
+        ];
+
+        static Term Byte(Term term) => term with { Form = KeyForms.Integer, Bits = 8, IsUnsigned = true };
+    }
+
+    private static Term[] OfTimes()
+    {
+        Term time = Read(Element, KeyForms.Time);
+        Term year = new(TermKind.TimePart, time) { Name = "Year" };
+        return
+        [
+            year,
+            new(TermKind.TimePart, time) { Name = "Date" },
+            new(TermKind.TimePart, Read(Element, KeyForms.Duration)) { Name = "TotalHours" },
+            new(TermKind.Add, time, Term.Of(Scalar.Of(TimeSpan.FromHours(23)))),
+            new(TermKind.AddMonths, time, Integer(1)),
+            new(TermKind.NewDate, year, Integer(2), Integer(28)) { Form = KeyForms.Date },
+        ];
+    }
+
+    private static Term[] Loops()
+    {
+        Term number = Read(new(TermKind.Element) { Position = 1 }, KeyForms.Integer);
+        Term isLarge = new(TermKind.Less, Integer(1), number);
+        Term name = Read(new(TermKind.ElementName) { Position = 1 });
+        return
+        [
+            .. Enum.GetValues<TermKind>()
+                .Where(kind => kind >= TermKind.Any)
+                .Select(kind => new Term(kind, Element, isLarge, number)
+                {
+                    Position = 1,
+                    Form = kind == TermKind.Average ? KeyForms.Double : KeyForms.Integer,
+                }),
+            new(TermKind.First, Element, Term.True, name) { Position = 1, Form = KeyForms.String },
+        ];
+    }
+
+    private static Term Read(Term json, string form = KeyForms.String) => new(TermKind.Read, json) { Form = form };
+
+    private static Term Integer(long value) => Term.Of(Scalar.Of(value));
 }

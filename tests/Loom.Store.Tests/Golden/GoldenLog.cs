@@ -40,7 +40,7 @@ internal sealed record GoldenEntry(string Result, long ClusterTime, byte[] Paylo
 internal sealed class GoldenLog : IDisposable
 {
     /// <summary>The term of all entries.</summary>
-    public const long Term = 1;
+    public const long LeaderTerm = 1;
 
     private const long FirstDate = 1_800_000_000_000;
 
@@ -74,7 +74,10 @@ internal sealed class GoldenLog : IDisposable
     public string Apply(byte[] payload, bool wantsResult = false)
     {
         ApplyResult[] results = new ApplyResult[1];
-        machine.ApplyBatch([new(Entries.Count + 1, Term, Time, EntryKind.Command, payload, wantsResult)], results);
+        machine.ApplyBatch(
+            [new(Entries.Count + 1, LeaderTerm, Time, EntryKind.Command, payload, wantsResult)],
+            results
+        );
         Outcome outcome = results[0].Outcome;
         string code = outcome.Code == 0 ? "Applied" : ((LoomErrorCode)outcome.Code).ToString();
         string result = FormattableString.Invariant(

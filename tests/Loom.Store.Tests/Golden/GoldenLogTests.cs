@@ -96,6 +96,16 @@ internal sealed partial class GoldenLogTests
     public void A_limit_that_no_log_reaches_stays_as_it_is(int limit, int pinned) =>
         Assert.That(limit, Is.EqualTo(pinned), Advice);
 
+    [Test]
+    public void The_indexes_of_the_scripts_use_each_kind_of_term()
+    {
+        // The selector of each index loops over the record.
+        IEnumerable<TermKind> unused = Enum.GetValues<TermKind>()
+            .Where(kind => !GoldenIndexes.Terms().Any(term => term.Has(one => one.Kind == kind)));
+
+        Assert.That(unused, Is.EqualTo([TermKind.Record]));
+    }
+
     /// <summary>With LOOM_WRITE_GOLDEN=1, this writes the missing files. It never replaces one.</summary>
     [Test]
     public void Each_script_has_its_file()

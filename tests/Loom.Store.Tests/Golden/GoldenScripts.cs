@@ -125,13 +125,13 @@ internal static class GoldenScripts
         log.Add(Put("a"));
         log.Add(Delete("b"));
         log.Add(new LeaseRenewCommand([1, 2]) { SilenceMilliseconds = [0, 500] });
-        log.Add(new LeaseExpireCommand(Term, [2]) { SilentExpiries = [10 * Second] });
-        log.Add(new LeaseExpireCommand(Term, [2]) { SilentExpiries = [11 * Second] });
+        log.Add(new LeaseExpireCommand(LeaderTerm, [2]) { SilentExpiries = [10 * Second] });
+        log.Add(new LeaseExpireCommand(LeaderTerm, [2]) { SilentExpiries = [11 * Second] });
         log.Time = (10 * Second) - 1;
-        log.Add(new LeaseExpireCommand(Term, [3]));
+        log.Add(new LeaseExpireCommand(LeaderTerm, [3]));
         log.Time++;
-        log.Add(new LeaseExpireCommand(Term + 1, [3]));
-        log.Add(new LeaseExpireCommand(Term, [3]));
+        log.Add(new LeaseExpireCommand(LeaderTerm + 1, [3]));
+        log.Add(new LeaseExpireCommand(LeaderTerm, [3]));
 
         // The keys of this lease exceed the budget, so it ends in steps.
         log.Add(new LeaseGrantCommand(4, 10));
@@ -142,7 +142,7 @@ internal static class GoldenScripts
 
         log.Add(new LeaseRevokeCommand(4) { Budget = new(WorkBudget.MinBytes) });
         log.Add(new LeaseRenewCommand([4]));
-        log.Add(new LeaseExpireCommand(Term, [4]));
+        log.Add(new LeaseExpireCommand(LeaderTerm, [4]));
     }
 
     private static void Limits(GoldenLog log)

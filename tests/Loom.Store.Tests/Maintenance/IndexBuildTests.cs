@@ -67,10 +67,7 @@ internal sealed class IndexBuildTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.PutAsync(RawIndexes.Tagged(Map.Record("1"u8), 150_000));
-        IndexTerm costly = new(
-            TermKind.Trim,
-            new IndexTerm(TermKind.Lower, new IndexTerm(TermKind.Upper, RawIndexes.Tag))
-        );
+        Term costly = new(TermKind.Trim, new Term(TermKind.Lower, new Term(TermKind.Upper, RawIndexes.Tag)));
         await store.ApplyAsync(RawIndexes.OfTags("m", "tags", costly));
 
         await UntilBuiltAsync(store, entries: 1);

@@ -57,11 +57,15 @@ internal sealed class LeasedCallsTests
 
     [Test]
     public Task The_first_page_of_a_query_waits_for_the_keys_of_the_last_one() =>
-        RequireAsync(async () => await people.Map.All().ToPageAsync(1), waitsFor: LastRecord, notFor: "n");
+        RequireAsync(async () => await people.Map.ToPageAsync(1), waitsFor: LastRecord, notFor: "n");
 
     [Test]
     public Task A_query_by_an_index_waits_for_the_records_of_its_map() =>
-        RequireAsync(async () => await people.ByAge.All().ToPageAsync(1), waitsFor: LastRecord, notFor: "n");
+        RequireAsync(
+            async () => await people.Map.OrderBy(user => user.Age).ToPageAsync(1),
+            waitsFor: LastRecord,
+            notFor: "n"
+        );
 
     [Test]
     public async Task A_barrier_waits_for_a_write_to_any_key() =>
@@ -83,7 +87,7 @@ internal sealed class LeasedCallsTests
     [Test]
     public async Task With_prefixes_each_read_of_a_leased_map_is_local_and_each_other_read_asks_the_leader()
     {
-        await people.ByAge.All().ToPageAsync(1);
+        await people.Map.OrderBy(user => user.Age).ToPageAsync(1);
         await store.Cluster.ChangeSettingAsync("read-leases", "people/");
         KeyRange inside = KeyRange.Prefix("people/");
         RangeOperation[] both = [new(new RangeQuery(inside)), new(new RangeQuery(KeyRange.Single("n")))];
@@ -91,8 +95,8 @@ internal sealed class LeasedCallsTests
         {
             ["get"] = async () => await people.Map.GetAsync(30),
             ["many"] = async () => await people.Map.GetManyAsync([10, 20]),
-            ["records"] = async () => await people.Map.All().ToPageAsync(2),
-            ["index"] = async () => await people.ByAge.All().ToPageAsync(2),
+            ["records"] = async () => await people.Map.ToPageAsync(2),
+            ["index"] = async () => await people.Map.OrderBy(user => user.Age).ToPageAsync(2),
             ["range"] = async () => await store.RangeAsync(inside),
             ["other key"] = async () => await store.GetAsync("n"),
             ["wider range"] = async () => await store.RangeAsync(KeyRange.Prefix("people")),

@@ -16,9 +16,9 @@ internal sealed class ReadsByLeaseTests
         ["a key"] = async store => await store.GetAsync<int>("b"),
         ["a range"] = async store => (await store.RangeAsync(KeyRange.Prefix("people/"))).TotalCount,
         ["a record of a map"] = async store => await new People(store).Map.GetAsync(30),
-        ["the records of a map"] = async store => await new People(store).Map.All().KeysAsync(),
+        ["the records of a map"] = async store => await new People(store).Map.Select((key, _) => key).ToListAsync(),
         ["the records of an index"] = async store =>
-            await new People(store).ByEmail.All().SumAsync(user => user.Notes.Length),
+            (await new People(store).Map.OrderBy(user => user.Email).ToListAsync()).Sum(user => user.Notes.Length),
         ["a commit that follows a pointer"] = async store =>
         {
             int value = 0;

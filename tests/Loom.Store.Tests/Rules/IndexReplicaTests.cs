@@ -153,7 +153,11 @@ internal sealed class IndexReplicaTests
                 let value = index.Definition.Name == "upper" ? one.Tag.ToUpperInvariant() : one.Tag
                 select one.Record with
                 {
-                    Key = Map.Entry(index.Id, Encoding.UTF8.GetBytes(value), Map.IdOf(one.Record.Key).Span),
+                    Key = Map.Entry(
+                        index.Id,
+                        TextOrder.Encode(Encoding.UTF8.GetBytes(value)),
+                        Map.IdOf(one.Record.Key).Span
+                    ),
                 };
             RangeQuery query = new(Map.Entries(index.Id)) { Source = RangeSource.Index, Revision = at };
             Assert.That(

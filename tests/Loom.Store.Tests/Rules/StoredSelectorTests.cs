@@ -33,7 +33,7 @@ internal sealed class StoredSelectorTests
     public async Task A_selector_is_charged_although_it_gives_only_one_entry()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        IndexTerm first = new(TermKind.Item, new IndexTerm(TermKind.Record));
+        Term first = new(TermKind.Item, new Term(TermKind.Record));
         await store.ApplyAsync(OfTags("m", "x", new(TermKind.Length, Tag with { Operands = [first] })));
         string[] texts = [new('x', 100_000), .. Enumerable.Repeat("", 1000)];
 
@@ -47,37 +47,15 @@ internal sealed class StoredSelectorTests
     [Category(Tier.Slow)]
     public async Task Random_definitions_and_records_are_applied_or_refused_and_stop_no_replica()
     {
-        Random random = new(1);
-        string[] values =
-        [
-            "null",
-            "true",
-            "-1",
-            "1.5",
-            "1e400",
-            "\"a\"",
-            "\"É, a\"",
-            "\"2026-01-31\"",
-            "\"-01:00:00\"",
-            "[]",
-            "[1,\"a\"]",
-            "{}",
-            "{\"a\":\"7\"}",
-        ];
-        string?[] forms = [null, .. typeof(KeyForms).GetFields().Select(form => (string?)form.GetValue(null))];
+        RandomTerms random = new(seed: 1);
         await using LoomStore store = ImmediateNode.OpenStore();
         int applied = 0;
         for (int map = 0; map < 1000 * TestRun.Rounds; map++)
         {
             try
             {
-                await store.ApplyAsync(OfTags($"m{map}", "x", Draw(depth: 2)));
-                await store.PutAsync(
-                    new PutOperation(
-                        Encoding.UTF8.GetBytes($"m{map}/r/1"),
-                        Encoding.UTF8.GetBytes($"[{OneOf(values)}]")
-                    )
-                );
+                await store.ApplyAsync(OfTags($"m{map}", "x", random.Draw(depth: 2)));
+                await store.PutAsync(new PutOperation(Encoding.UTF8.GetBytes($"m{map}/r/1"), random.DrawRecord()));
                 applied++;
             }
             catch (LoomException refusal)
@@ -90,31 +68,38 @@ internal sealed class StoredSelectorTests
         }
 
         Assert.That(applied / TestRun.Rounds, Is.InRange(50, 950));
+    }
 
-        T OneOf<T>(params T[] choices) => choices[random.Next(choices.Length)];
-
-        IndexTerm Draw(int depth)
+    /// <summary>Any other exception would fail the member that applies a write, or that runs the step of a query.</summary>
+    [Test]
+    public void A_complete_term_throws_only_errors_that_count_as_caused_by_its_input()
+    {
+        RandomTerms random = new(seed: 2);
+        HashSet<TermKind> computed = [];
+        for (int i = 0; i < 15_000 * TestRun.Rounds; i++)
         {
-            TermKind kind =
-                depth == 0 ? (TermKind)random.Next(4) : OneOf(TermKind.Read, OneOf(Enum.GetValues<TermKind>()));
-            int operands = kind switch
+            Term term = random.Draw(depth: 3);
+            byte[] record = random.DrawRecord();
+            if (!Term.IsComplete(term))
             {
-                <= TermKind.Key => 0,
-                <= TermKind.IsNull => 1,
-                _ => OneOf(1, 2, 2, 3),
-            };
-            return new(
-                kind,
-                [.. Enumerable.Range(0, operands).Select(_ => random.Next(50) == 0 ? null! : Draw(random.Next(depth)))]
-            )
+                continue;
+            }
+
+            try
             {
-                Name = OneOf("a", "b", null),
-                Position = OneOf(0, 0, 0, 1, 1, int.MaxValue, -1),
-                Form = OneOf(forms),
-                Value = JsonElement.Parse(OneOf(values)),
-                Numbers = OneOf<Dictionary<string, decimal>?>(null, new() { ["a"] = OneOf(1, decimal.MaxValue) }),
-            };
+                SelectorRun.On("1"u8.ToArray(), record).ValuesOf(new([term], new(TermKind.Record)));
+                computed.Add(term.Kind);
+            }
+            catch (Exception error)
+            {
+                Assert.That(Evaluator.IsCausedByInput(error), () =>
+                    $"{term} on {Encoding.UTF8.GetString(record)}: {error}"
+                );
+            }
         }
+
+        // No index can hold the JSON of a record.
+        Assert.That(computed, Is.SupersetOf(Enum.GetValues<TermKind>().Except([TermKind.Record])));
     }
 
     [Test]
@@ -200,7 +185,7 @@ internal sealed class StoredSelectorTests
     public async Task The_catalog_has_a_limited_size()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        IndexTerm large = Tag with { Name = new string('x', 60_000) };
+        Term large = Tag with { Name = new string('x', 60_000) };
         async Task FillAsync()
         {
             for (int map = 0; map <= Catalog.MaxBytes / 60_000; map++)

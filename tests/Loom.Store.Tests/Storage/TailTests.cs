@@ -15,7 +15,7 @@ internal sealed class TailTests
 
     private LoomMap<int, User> Plain => store.Map<int, User>("users");
 
-    private LoomIndex<string, int, User> ByEmail => Plain.AddIndex("email", user => user.Email, unique: true);
+    private LoomIndex ByEmail => AddEmailIndex(Plain);
 
     [SetUp]
     public async Task OpenAsync()
@@ -46,7 +46,10 @@ internal sealed class TailTests
         await store.DisposeAsync();
         store = await LoomStore.OpenAsync(options);
 
-        Assert.That((await ByEmail.EqualTo("large").FirstOrDefaultAsync())!.Value.Notes, Has.Length.EqualTo(3 << 20));
+        LoomMap<int, User> users = Plain;
+        AddEmailIndex(users);
+        List<User> found = await users.Where(user => user.Email == "large").ListThroughAsync("email");
+        Assert.That(found.Single().Notes, Has.Length.EqualTo(3 << 20));
         await Assert.ThatAsync(() => Plain.PutAsync(3, new("damaged", "")), Throws.TypeOf<UniqueViolationException>());
 
         await store.ApplyAsync(RawIndexes.OfTags("users", "members", new(TermKind.Length, RawIndexes.Tag)));
@@ -88,6 +91,9 @@ internal sealed class TailTests
         store = await LoomStore.OpenAsync(options);
         return found;
     }
+
+    private static LoomIndex AddEmailIndex(LoomMap<int, User> users) =>
+        users.AddIndex("email", user => user.Email, unique: true);
 
     private async Task DamageFirstRecordAsync()
     {

@@ -91,7 +91,7 @@ internal sealed class DroppedTaskTests
             _ = Task.Run(() => Bank.PublishAsync("outside"));
             await store.CommitAsync(t => Bank.DebitAsync(t, "a"));
             await store.CommitAsync(t => Task.WhenAll(keys.Select(key => Bank.DebitAsync(t, key))));
-            await store.CommitAsync(t => { _ = t.UpdateAsync<int>("n", n => n + 1); t.Query(map.All()).DeleteAsync(); });
+            await store.CommitAsync(t => { _ = t.UpdateAsync<int>("n", n => n + 1); t.Query(map).ExecuteDeleteAsync(); });
             await store.CommitAsync(t => t.Put("n", t.GetAsync<int>("n").Result + t.GetAsync<int>("m").AsTask().GetAwaiter().GetResult()));
             await store.CommitAsync(async t =>
             {
@@ -107,7 +107,7 @@ internal sealed class DroppedTaskTests
                 await Task.WhenAll(left, right);
                 await Parallel.ForEachAsync(keys, async (key, _) => await Bank.DebitAsync(t, key));
                 await (keys.Length > 1 ? Bank.DebitAsync(t, "a") : Task.CompletedTask).WaitAsync(TimeSpan.FromSeconds(1));
-                await foreach (var record in t.Query(map.All())) { t.Delete(map, record.Key); }
+                await foreach (var record in t.Query(map).WithKeys()) { t.Delete(map, record.Key); }
                 Func<Task>? hook = null;
                 await (hook?.Invoke() ?? Task.CompletedTask);
             });

@@ -60,7 +60,7 @@ internal sealed class KeyTests : BrowserTest
     }
 
     [Test]
-    public async Task Records_are_found_by_an_index_a_page_at_a_time()
+    public async Task Records_are_found_by_a_filter_a_page_at_a_time()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
         LoomMap<int, string> map = new(fleet.Store("east1"), "words");
@@ -71,21 +71,25 @@ internal sealed class KeyTests : BrowserTest
         await Tab.GotoAsync(fleet.Url("east1") + "#/keys");
         await Link("words/").ClickAsync();
         await Link("r/").ClickAsync();
-        await Tab.Locator("select[name=index]").SelectOptionAsync("length");
-        await FindAsync("three");
-        await Expect(View).ToContainTextAsync("'three' is no integer");
+        await FindAsync("_.Length == 'three'");
+        await Expect(View).ToContainTextAsync("\"three\" is no integer");
 
-        await FindAsync("3");
+        await FindAsync("_.Length == 3");
+        await Expect(View).ToContainTextAsync("by the index length");
         await Expect(View).ToContainTextAsync("52 keys");
         await Link("Next page").ClickAsync();
         await Expect(Rows("Keys").Locator("a")).ToHaveTextAsync(["101", "103"]);
 
-        await FindAsync("5");
-        await Expect(View).ToContainTextAsync("No record has this value");
+        await Tab.GetByLabel("Order by").FillAsync("key desc");
+        await FindAsync("_ == 'even' && key < 4");
+        await Expect(Rows("Keys").Locator("a")).ToHaveTextAsync(["2", "0"]);
+
+        await FindAsync("_.Length == 5");
+        await Expect(View).ToContainTextAsync("No record matches");
 
         async Task FindAsync(string value)
         {
-            await Tab.GetByLabel("Indexed value").FillAsync(value);
+            await Tab.GetByLabel("Where").FillAsync(value);
             await Tab.Keyboard.PressAsync("Enter");
         }
     }

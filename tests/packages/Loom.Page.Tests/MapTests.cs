@@ -37,7 +37,7 @@ internal sealed class MapTests : BrowserTest
         await Expect(Rows("Updates")).ToContainTextAsync("fillfailed1 of 2");
         await CheckAsync();
 
-        await Tab.GetByLabel("Indexed value").FillAsync("zoe@example.com");
+        await Tab.GetByLabel("Where").FillAsync("Email == \"zoe@example.com\"");
         await Button("Find").ClickAsync();
         await Expect(Rows("Keys").Locator("a")).ToHaveTextAsync(["42"]);
         await Link("42").ClickAsync();
@@ -51,6 +51,40 @@ internal sealed class MapTests : BrowserTest
         await Link("customers").ClickAsync();
         await Link("Browse 2 records").ClickAsync();
         await Expect(Rows("Keys").Locator("a")).ToHaveTextAsync(["7", "42"]);
+    }
+
+    [Test]
+    public async Task The_slow_query_of_a_client_of_another_member_is_shown_to_those_who_may_read_its_map()
+    {
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync(
+            "east1",
+            "east2"
+        );
+        LoomMap<int, string> words = new(fleet.Store("east1"), "words");
+        await Task.WhenAll(Enumerable.Range(0, 1001).Select(id => words.PutAsync(id, "word")));
+        LoomClientOptions options = new()
+        {
+            Endpoints = [new Uri(fleet.Url("east2")).Authority],
+            FollowMembers = false,
+        };
+        await using LoomClient client = new(options);
+        await client.Map<int, string>("words").Where(word => word == "secret").ToListAsync();
+        await words.Where(word => word == "private").ToListAsync();
+        using Calls calls = new(fleet.Url("east1"));
+        await Wait.UntilAsync(async () => (await calls.AskAsync("slow-queries"))["rows"]!.AsArray().Count == 2);
+
+        await Tab.GotoAsync(fleet.Url("east1") + "#/maps");
+        await Expect(Rows("Slow queries")).ToContainTextAsync(["Where(x == ?)AddIndex("]);
+        await Expect(Rows("Slow queries").Locator("td.number")).ToHaveTextAsync(["1,001", "0", "2"]);
+        await Rows("Slow queries").Locator("a").ClickAsync();
+        await Expect(Link("Browse 1,001 records")).ToBeVisibleAsync();
+        await Expect(Rows("Slow queries")).ToHaveCountAsync(1);
+        await CheckAsync();
+
+        await fleet.AddUsersAsync("east1");
+        Assert.That(await calls.StatusAsync("slow-queries"), Is.EqualTo(HttpStatusCode.Unauthorized));
+        await calls.LogInAsync("ann");
+        Assert.That((await calls.AskAsync("slow-queries"))["rows"]!.AsArray(), Is.Empty);
     }
 
     [Test]

@@ -17,7 +17,7 @@ internal sealed class UserTests : BrowserTest
         """;
 
     [Test]
-    public async Task A_search_by_an_index_needs_the_right_to_read_all_records_of_its_map()
+    public async Task A_filter_needs_the_right_to_read_all_records_of_its_map()
     {
         await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
         ILoomReplica store = fleet.Store("east1");
@@ -35,14 +35,11 @@ internal sealed class UserTests : BrowserTest
         );
         using Calls calls = new(fleet.Url("east1"));
         await calls.LogInAsync("ann");
-        string id = (string)(await calls.AskAsync("indexes", Search("app/words/r/", "")))["rows"]![0]!["id"]!;
 
-        Assert.That(await calls.StatusAsync("find", Search("app/words/r/", id)), Is.EqualTo(HttpStatusCode.OK));
-        Assert.That(await calls.StatusAsync("find", Search("secret/r/b", id)), Is.EqualTo(HttpStatusCode.Forbidden));
-        Assert.That(await calls.StatusAsync("indexes", Search("secret/r/b", id)), Is.EqualTo(HttpStatusCode.Forbidden));
+        Assert.That(await calls.StatusAsync("find", Search("app/words/r/")), Is.EqualTo(HttpStatusCode.OK));
+        Assert.That(await calls.StatusAsync("find", Search("secret/r/b")), Is.EqualTo(HttpStatusCode.Forbidden));
 
-        static string Search(string prefix, string index) =>
-            $$"""{"prefix":"{{Base64(prefix)}}","index":"{{index}}","value":"word"}""";
+        static string Search(string prefix) => $$"""{"prefix":"{{Base64(prefix)}}","where":"_ == 'word'"}""";
     }
 
     [Test]

@@ -1,22 +1,22 @@
-// The key browser: one level of folders, or the records with a value in an index, a page at a time.
-import { h, card, table, heading, field, select, form, route, badge, note } from "./dom.js";
+// The key browser: one level of folders, or the records of a map that meet a filter, a page at a time.
+import { h, card, table, heading, field, form, route, badge, note } from "./dom.js";
 import { count, size, plural } from "./format.js";
 import { call, session } from "./api.js";
-import { fromBase64, toBase64, show, parse, nameOf, keyLink, preview, rangeOf } from "./bytes.js";
+import { fromBase64, toBase64, show, parse, nameOf, keyLink, preview, rangeOf, visible } from "./bytes.js";
 
 const SLASH = 47;
 
-export function keys({ prefix = "", end, from, index, value }) {
+export function keys({ prefix = "", end, from, where, order }) {
   let grants;
-  let indexes = [];
+  const isQuery = Boolean(where || order);
   const go = (fields) => (location.hash = route("keys", { prefix: toBase64(parse(fields.prefix)) }));
   return {
     title: "Keys",
-    every: 5000,
+    // A query may read the whole map, so an open page repeats it rarely.
+    every: isQuery ? 60_000 : 5000,
     load: async () => {
       try {
-        indexes = await indexesOf(prefix);
-        return await (index ? call("find", { prefix, index, value, from }) : call("keys", { prefix, end, from }));
+        return await (isQuery ? call("find", { prefix, where, order, from }) : call("keys", { prefix, end, from }));
       } catch (error) {
         if (error.status === 403) grants = await call("grants", { user: session.user }).catch(() => null);
         throw error;
@@ -34,7 +34,7 @@ export function keys({ prefix = "", end, from, index, value }) {
         ),
       ),
       crumbs(prefix),
-      indexSearch(prefix, indexes, index, value),
+      nameOf(prefix).endsWith("/r/") && filterBox(prefix, where, order),
     ],
     help: () =>
       grants?.rows.length > 0 &&
@@ -45,51 +45,39 @@ export function keys({ prefix = "", end, from, index, value }) {
           grants.rows.map((range) => h("li", rangeOf(range))),
         ),
       ),
-    body: ({ rows, total, next, holds, lacking }) =>
+    body: ({ rows, total, next, read, index, advice, leftOut, versionNote }) =>
       card(
         null,
-        lacking && note("warn", `The result may be incomplete. ${lacking}.`),
+        leftOut && note("warn", `The result may be incomplete. ${leftOut}.`),
         table(
           "Keys",
           columns(end ? 0 : fromBase64(prefix).lastIndexOf(SLASH) + 1),
           rows,
-          index ? `No record has this value. The index holds this: ${holds}` : "There is no such key.",
+          isQuery ? "No record matches." : "There is no such key.",
         ),
         h(
           "p.foot",
           h("span", plural(total, "key")),
-          from && h("a", { href: route("keys", { prefix, end, index, value }) }, "First page"),
-          next && h("a", { href: route("keys", { prefix, end, index, value, from: next }) }, "Next page"),
+          from && h("a", { href: route("keys", { prefix, end, where, order }) }, "First page"),
+          next && h("a", { href: route("keys", { prefix, end, where, order, from: next }) }, "Next page"),
         ),
+        isQuery &&
+          h("p.foot", `This page has read ${plural(read, "record")} by ${index ? `the index ${visible(index)}` : "key"}.`),
+        advice && h("p.foot", "Advice:", h("span.code", visible(advice))),
+        versionNote && h("p.foot", versionNote),
       ),
   };
 }
 
-/** The form that finds the records under a prefix by one of their map's indexes. */
-export function indexSearch(prefix, indexes, index, value) {
-  if (!indexes.length) return null;
+/** The form that filters and sorts the records under a prefix, as `loom map find` does. */
+export function filterBox(prefix, where, order) {
   return form(
     "form.search.filters",
     (fields) => (location.hash = route("keys", { prefix, ...fields })),
-    select(
-      "Index",
-      "index",
-      indexes.map(({ id, name }) => [id, name, id === index]),
-    ),
-    field("Indexed value", { name: "value", value }),
+    field("Where", { name: "where", value: where, placeholder: 'City == "Oslo"' }),
+    field("Order by", { name: "order", value: order, placeholder: "Name desc" }),
     h("button", "Find"),
   );
-}
-
-/** The indexes of the map whose records the prefix shows. A user who may read only some of those gets none. */
-async function indexesOf(prefix) {
-  if (!nameOf(prefix).endsWith("/r/")) return [];
-  try {
-    return (await call("indexes", { prefix })).rows;
-  } catch (error) {
-    if (error.status === 403) return [];
-    throw error;
-  }
 }
 
 /** A link to each folder above a key. */

@@ -1,10 +1,10 @@
-// The maps of applications, and one map with its indexes, subscriptions, updates and shape.
+// The maps of applications, and one map with its indexes, slow queries, subscriptions, updates and shape.
 // The key browser shows the records.
 import { h, card, table, heading, field, form, route, badge, note } from "./dom.js";
 import { count, duration, moment, plural } from "./format.js";
 import { call } from "./api.js";
 import { toBase64, parse, nameOf, visible } from "./bytes.js";
-import { indexSearch } from "./keys.js";
+import { filterBox } from "./keys.js";
 
 const TONES = {
   built: "good",
@@ -30,6 +30,15 @@ const INDEXES = [
   ["Index", (index) => code(index.name)],
   ["State", stateOf],
   ["Holds", (index) => [code(index.holds), index.problem && h("div", visible(index.problem))], "prose"],
+];
+const SLOW = [
+  ["Map", ({ map }) => h("a.code", { href: route("map", { name: map }) }, nameOf(map)), "key"],
+  ["Query and advice", (one) => [code(one.form), h("div", code(one.advice ?? "No index would help."))], "prose"],
+  ["Index", (one) => (one.index ? code(one.index) : "–")],
+  ["Read", (one) => count(one.read), "number"],
+  ["Used", (one) => count(one.used), "number"],
+  ["Runs", (one) => count(one.runs), "number"],
+  ["Last run", (one) => moment(one.seenAt)],
 ];
 const SUBSCRIPTIONS = [
   ["Subscription", (one) => code(one.name)],
@@ -57,16 +66,18 @@ export function maps({ prefix = "" }) {
   return {
     title: "Maps",
     every: 5000,
-    load: () => call("maps", { prefix }),
+    load: () => withSlowQueries(call("maps", { prefix }), (map) => atob(map).startsWith(atob(prefix))),
     head: () =>
       heading("Maps", "The typed records of applications.", form("form.search", go, filter(), h("button", "Show"))),
-    body: ({ rows, more, complete }) =>
+    body: ({ rows, more, complete, slow }) => [
       card(
         null,
         table("Maps", MAPS, rows, "There is no such map that you may read."),
         more && h("p.foot", "There are more than this list can hold. Enter the start of a name."),
         !complete && h("p.foot", "A map with neither a shape nor an index may be missing. Enter its name and a slash."),
       ),
+      slowQueries(SLOW, slow),
+    ],
   };
 }
 
@@ -74,17 +85,35 @@ export function map({ name = "" }) {
   return {
     title: "Map",
     every: 5000,
-    load: () => call("map", { name }),
+    load: () => withSlowQueries(call("map", { name }), (map) => map === name),
     head: () => heading(h("span.code", nameOf(name))),
-    body: ({ prefix, records, indexes, subscriptions, updates, ...rest }) => [
+    body: ({ prefix, records, indexes, subscriptions, updates, slow, ...rest }) => [
       h("p", h("a", { href: route("keys", { prefix }) }, `Browse ${plural(records, "record")}`)),
-      indexSearch(prefix, indexes),
+      filterBox(prefix),
       card("Indexes", table("Indexes", INDEXES, indexes, "The map has no index.")),
+      slowQueries(SLOW.slice(1), slow),
       card("Subscriptions", table("Subscriptions", SUBSCRIPTIONS, subscriptions, "There is none that you may see.")),
       updates.length > 0 && card("Updates", table("Updates", UPDATES, updates)),
       card("Shape", shapeOf(rest)),
     ],
   };
+}
+
+/** Adds the slow queries of some maps to what a view loads. Each member has its own row of a query, and these are joined. */
+async function withSlowQueries(loading, isShown) {
+  const [data, { rows }] = await Promise.all([loading, call("slow-queries")]);
+  const joined = new Map();
+  for (const row of rows.filter(({ map }) => isShown(map)).toSorted((a, b) => b.seenAt - a.seenAt)) {
+    const id = `${row.map} ${row.form}`;
+    if (joined.has(id)) joined.get(id).runs += row.runs;
+    else joined.set(id, row);
+  }
+  return { ...data, slow: [...joined.values()] };
+}
+
+function slowQueries(columns, rows) {
+  const rule = "Each has read over 1,000 records, and over ten times as many as it has used. A ? stands for a value.";
+  return rows.length > 0 && card("Slow queries", table("Slow queries", columns, rows), h("p.foot", rule));
 }
 
 function shapeOf({ hasShape, shape, more }) {

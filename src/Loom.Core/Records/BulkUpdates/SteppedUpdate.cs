@@ -18,7 +18,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
 
     private readonly Writer writer;
     private readonly MapIndexes map;
-    private readonly UpdateTargets<TKey, TValue> targets;
+    private readonly QueryTargets targets;
     private readonly UpdateStep<TKey, TValue> step;
     private readonly NamedUpdate? named;
     private readonly IProgress<long>? progress;
@@ -29,23 +29,18 @@ internal sealed class SteppedUpdate<TKey, TValue>
     // How many transient errors have come since the last step that was applied.
     private int failures;
 
-    public SteppedUpdate(
-        Selection<TKey, TValue> selection,
-        Func<TKey, TValue, TValue> update,
-        string? name,
-        IProgress<long>? progress
-    )
+    public SteppedUpdate(QueryModel query, Func<TKey, TValue, TValue> update, string? name, IProgress<long>? progress)
     {
-        if (selection.At.Number > 0)
+        if (query.Source.At.Number > 0)
         {
             throw UpdateErrors.OlderRevision();
         }
 
         this.progress = progress;
-        map = selection.Map.Indexes;
-        writer = selection.Writer with { Timeout = map.Timeout };
-        targets = new(selection);
-        step = new(selection.Map, targets, update);
+        map = query.Map.Indexes;
+        writer = query.Source.Writer with { Timeout = map.Timeout };
+        targets = new(query, "UpdateInStepsAsync");
+        step = new((MapLayout<TKey, TValue>)query.Map, targets, update);
         state = new(targets.Hash());
         named = name is null ? null : new(writer, map.Keys, name, state.Query);
         history = Store.History;
@@ -142,7 +137,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
     }
 
     /// <summary>
-    /// Waits for the builds of the query's index and of unique indexes. That needs no timeout: the store advances, or
+    /// Waits for the builds of unique indexes. That needs no timeout: the store advances, or
     /// reports why it cannot.
     /// </summary>
     /// <returns>The indexes on which the puts rely. Unlike other puts, they name only those that are built, because an
@@ -156,7 +151,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
                 ? definitions.DefineMissingAsync(ct)
                 : definitions.ReadAsync(ct);
             StoredIndex[] stored = await reading.ConfigureAwait(false);
-            IEnumerable<IndexLayout> needed = map.All.Where(own => own.Definition.IsUnique || own == targets.Index);
+            IEnumerable<IndexLayout> needed = map.All.Where(own => own.Definition.IsUnique);
             if (!needed.Any(own => own.In(stored) is { IsBuilt: false, Problem: null }))
             {
                 IEnumerable<IndexLayout> built = map.All.Where(own => own.In(stored) is { IsBuilt: true });
@@ -200,7 +195,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
 
             // After a restore, the records before the position may be unchanged again.
             history.ThrowIfEnded();
-            RequireFirstInGroup(t);
+            t.RequireFirstInGroup();
             if (named is not null && !await named.IsUnchangedAsync(t).ConfigureAwait(false))
             {
                 return;
@@ -215,19 +210,6 @@ internal sealed class SteppedUpdate<TKey, TValue>
             next = await step.BuildAsync(t, state, rest, steps.Limit, ct).ConfigureAwait(false);
             steps.LimitTo((int)(next.Checked - state.Checked));
             named?.Put(t, next);
-        }
-    }
-
-    /// <summary>
-    /// Postpones a step that would commit behind other transactions of this process, because its unprotected read does
-    /// not see their writes.
-    /// </summary>
-    private void RequireFirstInGroup(LoomTransaction t)
-    {
-        _ = t.Reads.Begin(Store);
-        if (t.Reads.FollowsOthers)
-        {
-            throw t.Reads.LeaveGroup();
         }
     }
 }

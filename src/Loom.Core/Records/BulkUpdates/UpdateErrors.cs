@@ -32,7 +32,7 @@ internal static class UpdateErrors
 
     public static InvalidOperationException OtherQuery(string key) =>
         new(
-            $"The update {KeyText.Show(key)} was started on another index or range. This call has changed nothing. Give each query its own name. If the range depends on the present time, use a fixed time."
+            $"The update {KeyText.Show(key)} was started with another filter. This call has changed nothing. Give each query its own name. If the filter depends on the present time, use a fixed time."
         );
 
     public static InvalidOperationException Forgotten(string key) =>

@@ -7,7 +7,7 @@ namespace Loom.Core.Records;
 /// How far a call of <c>UpdateInStepsAsync</c> has come. An update with a name stores this as JSON, in the same
 /// transaction as each step (<see cref="NamedUpdate"/>).
 /// </summary>
-/// <param name="Query">A hash of the query's index and range, which tells whether a later call means the same records.</param>
+/// <param name="Query">A hash of the query's filter, which tells whether a later call means the same records.</param>
 internal sealed record UpdateState(string Query)
 {
     /// <summary>

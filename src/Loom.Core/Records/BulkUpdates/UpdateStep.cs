@@ -10,7 +10,7 @@ namespace Loom.Core.Records;
 /// </remarks>
 internal sealed class UpdateStep<TKey, TValue>(
     MapLayout<TKey, TValue> map,
-    UpdateTargets<TKey, TValue> targets,
+    QueryTargets targets,
     Func<TKey, TValue, TValue> update
 )
 {
@@ -46,6 +46,7 @@ internal sealed class UpdateStep<TKey, TValue>(
             .ReadAsync(reader.Pinned().Unprotected(), rest, limit, ct)
             .ConfigureAwait(false);
         await reader.CheckShapeAsync(map.Shape, records.Count > 0, ct).ConfigureAwait(false);
+        Func<KeyValue, bool> matches = targets.NewMatcher();
         int taken = 0;
         int changed = 0;
         for (long bytes = 0; taken < records.Count && bytes < MaxBytes; taken++)
@@ -54,7 +55,7 @@ internal sealed class UpdateStep<TKey, TValue>(
             KeyValue record = records[taken];
             LastId = map.IdOf(record);
             FailedId = LastId;
-            int? written = await ChangeAsync(reader, LastId, record).ConfigureAwait(false);
+            int? written = matches(record) ? await ChangeAsync(reader, LastId, record).ConfigureAwait(false) : null;
             changed += written is null ? 0 : 1;
             bytes += record.Key.Length + Math.Max(record.Value.Length, written ?? 0);
         }
@@ -78,15 +79,11 @@ internal sealed class UpdateStep<TKey, TValue>(
         };
     }
 
-    /// <summary>Adds the write of a record, if it matches the query and its stored bytes change.</summary>
+    /// <summary>Adds the write of a record, if its stored bytes change.</summary>
     /// <returns>The size of the new value, or null if the record is not written.</returns>
     private async ValueTask<int?> ChangeAsync(Reader reader, string id, KeyValue record)
     {
-        if (!targets.TryMatch(id, record, out TValue old))
-        {
-            return null;
-        }
-
+        TValue old = map.ReadValue(id, record);
         TValue value = update(map.ReadKey(id), old) ?? throw UpdateErrors.ReturnedNull();
         NewRecord next = map.Prepare(id, value, Updates.AnyRevision);
         Operation write = await MapWrites.AfterAsync(map, reader, id, next, lease: null, record).ConfigureAwait(false);

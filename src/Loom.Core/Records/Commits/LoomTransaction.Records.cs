@@ -84,13 +84,33 @@ public sealed partial class LoomTransaction
     }
 
     /// <summary>
-    /// Returns a query of a map or an index that reads through this transaction. The transaction commits only if no
+    /// Returns a map, or a query of one, as a query that reads through this transaction. The transaction commits only if no
     /// record that the query has read has then changed, entered or left.
     /// </summary>
     public LoomQuery<TKey, TValue> Query<TKey, TValue>(LoomQuery<TKey, TValue> query)
     {
         ArgumentNullException.ThrowIfNull(query);
-        return query.Through(this);
+        return new(query.Through(this));
+    }
+
+    /// <inheritdoc cref="Query{TKey, TValue}(LoomQuery{TKey, TValue})"/>
+    public LoomQuery<T> Query<T>(LoomQuery<T> query)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        return new(query.Through(this));
+    }
+
+    /// <summary>
+    /// Postpones a transaction that would commit behind others of this process, because an unprotected read does not see
+    /// their writes.
+    /// </summary>
+    internal void RequireFirstInGroup()
+    {
+        _ = Reads.Begin(Reads.Store);
+        if (Reads.FollowsOthers)
+        {
+            throw Reads.LeaveGroup();
+        }
     }
 
     /// <summary>

@@ -13,7 +13,7 @@ internal static class IndexErrors
     private const int RecordsInGroup = 5;
 
     /// <summary>The call that stores in each record what the application reads from it. It is safe to repeat, so it has no name.</summary>
-    private const string Rewrite = "await map.All().UpdateInStepsAsync(record => record)";
+    private const string Rewrite = "await map.UpdateInStepsAsync(record => record)";
 
     public static UniqueViolationException Taken(MapIndexes map, StoredIndex index, string id, string owner) =>
         Violation(
@@ -65,23 +65,17 @@ internal static class IndexErrors
         {
             return new(
                 LoomErrorCode.IndexNotBuilt,
-                $"The index '{index.Name}' of the map '{map.Name}' cannot be built. Nothing was read or applied. {problem}"
+                $"The index '{index.Name}' of the map '{map.Name}' cannot be built. Nothing was applied. {problem}"
             );
         }
 
         return new(
             LoomErrorCode.IndexNotBuilt,
             map.IsDeclared
-                ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was read or applied. Try again later."
-                : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed. Nothing was read or applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you. If servers with another definition of it still run, use AddMap: RebuildAsync drops theirs, and they can then not write."
+                ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was applied. Try again later."
+                : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed. Nothing was applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you. If servers with another definition of it still run, use AddMap: RebuildAsync drops theirs, and they can then not write."
         );
     }
-
-    public static LoomException NotBuiltThen(MapIndexes map, IndexLayout index, Revision at) =>
-        new(
-            LoomErrorCode.IndexNotBuilt,
-            $"The index '{index.Name}' of the map '{map.Name}' was not built at revision {at}. Nothing was read. Begin the query again, without a revision."
-        );
 
     public static NotSupportedException NotJson(MapIndexes map, string index) =>
         ValueErrors.Refuse(
@@ -92,7 +86,7 @@ internal static class IndexErrors
     public static NotSupportedException CannotCompute(MapIndexes map, string index, Exception reason) =>
         ValueErrors.Refuse(
             $"The index '{index}' of the map '{map.Name}' cannot be computed from what is stored: {reason.Message}",
-            $"Any value can be indexed if you store it in an automatic property, which you set whenever you write the record. Older records lack that property, so queries would miss them. Once all servers set it, fill it in those with: await map.All().UpdateInStepsAsync(record => ..., name: \"fill-{index}\").",
+            $"Any value can be indexed if you store it in an automatic property, which you set whenever you write the record. Older records lack that property, so queries would miss them. Once all servers set it, fill it in those with: await map.UpdateInStepsAsync(record => ..., name: \"fill-{index}\").",
             reason
         );
 
@@ -105,13 +99,13 @@ internal static class IndexErrors
     public static LoomException ReadsOtherValue(MapIndexes map, IndexLayout index, string record) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The record {KeyText.Show(record)} does not store the value that this application reads for the index '{index.Name}' of the map '{map.Name}', so a query would miss it. That happens if an upgrade function, a constructor or a property supplies the value. Store it in all records with: {Rewrite}. Then call the index's RebuildAsync. A host with AddMap needs no such call."
+            $"The record {KeyText.Show(record)} does not store the value that this application reads for the index '{index.Name}' of the map '{map.Name}', so queries cannot use that index. That happens if an upgrade function, a constructor or a property supplies the value. Store it in all records with: {Rewrite}. Then call the index's RebuildAsync. A host with AddMap needs no such call."
         );
 
     public static LoomException UnknownValue(MapIndexes map, IndexLayout index, ReadOnlyMemory<byte> entry) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The index '{index.Name}' ({index.Definition}) has no value for the record {Show(map, KeyText.Of(index.Definition.Split(entry).Id))}, so a query might miss it. Nothing was read. If that record lacks the indexed member, give the member a constant default, as with [DefaultValue], or store its value in all records with: {Rewrite}. If a newer release has changed the member's type, only that release can use an index on it. If the record is no JSON, has a wrong type there, or has too many indexed values, put it again or delete it."
+            $"The index '{index.Name}' ({index.Definition}) has no value for the record {Show(map, KeyText.Of(index.Definition.Split(entry).Id))}, so queries cannot use it. If that record lacks the indexed member, give the member a constant default, as with [DefaultValue], or store its value in all records with: {Rewrite}. If a newer release has changed the member's type, only that release can use an index on it. If the record is no JSON, has a wrong type there, or has too many indexed values, put it again or delete it."
         );
 
     public static LoomException CannotIndex(string record, Exception reason) =>

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Loom.Core.Model;
 
 namespace Loom.Core.Records;
@@ -9,7 +8,7 @@ namespace Loom.Core.Records;
 /// <param name="valuesOfStored">Implements <see cref="ValuesOf"/>, which needs the type of the map's values.</param>
 internal sealed class IndexLayout(
     IndexDefinition definition,
-    IReadOnlyDictionary<IndexTerm, TermCheck> checks,
+    IReadOnlyDictionary<Term, TermCheck> checks,
     Func<IndexLayout, KeyValue, IndexValues> valuesOfStored
 )
 {
@@ -22,17 +21,17 @@ internal sealed class IndexLayout(
 
     /// <summary>
     /// Whether a writer must evaluate the index on each record. That is so if the application's code takes part, if a list makes
-    /// the values large, or if the store would accept a record that then stops all queries.
+    /// the values large, or if the store would accept a record that then puts the index out of use.
     /// </summary>
     public bool NeedsWriterCheck { get; } =
         checks.Count > 0
         || definition.Selector.Each is not null
-        || HasTerm(definition.Selector, term => term.Kind == TermKind.RequiredMember);
+        || definition.Selector.Has(term => term.Kind == TermKind.RequiredMember);
 
     /// <summary>Computes a record's values in this index from its id and its JSON (<see cref="SelectorRun"/>).</summary>
-    public IndexValues Evaluate(string id, JsonElement json)
+    public IndexValues Evaluate(string id, ReadOnlyMemory<byte> json)
     {
-        IndexValues values = new(new SelectorRun(id, json, checks).ValuesOf(definition.Selector));
+        IndexValues values = new(SelectorRun.On(KeyText.Bytes(id), json, checks).ValuesOf(definition.Selector));
         return values.IsUnknown
             ? throw new FormatException($"The JSON lacks a member of {definition.Selector}.")
             : values;
@@ -46,16 +45,31 @@ internal sealed class IndexLayout(
     /// <summary>Why this process must not query the index (<see cref="IndexVerifier"/>), or null. Any thread may set it.</summary>
     public string? Mismatch { get; set; }
 
+    /// <summary>Whether this process knows that no upgrade changes an indexed value (<see cref="IndexTrust"/>).</summary>
+    public bool IsVerified { get; set; }
+
     /// <summary>Finds this index among those that the store has.</summary>
     public StoredIndex? In(StoredIndex[] stored) => Array.Find(stored, one => one.Id == Id);
 
     /// <summary>Returns whether the selector reads a member with this stored name, at any depth.</summary>
-    public bool Reads(string member) => HasTerm(definition.Selector, term => term.Name == member);
+    public bool Reads(string member) => definition.Selector.Has(term => term.Name == member);
 
-    private static bool HasTerm(IndexSelector selector, Func<IndexTerm, bool> matches)
+    /// <summary>Returns an index for a caller that has no classes, and so reads each record as it is stored.</summary>
+    public static IndexLayout Of(IndexDefinition definition) =>
+        new(definition, new Dictionary<Term, TermCheck>(), static (_, _) => new([]));
+
+    /// <summary>Tests an older record that a query has found by this index. It may have been written since the index was verified.</summary>
+    /// <exception cref="LoomException">IndexNotBuilt, if its upgrade changes an indexed value. No query uses the index then.</exception>
+    public void RequireSameValues(KeyValue record)
     {
-        return selector.Parts.Append(selector.Where).Append(selector.Each).Any(Search);
-
-        bool Search(IndexTerm? term) => term is not null && (matches(term) || term.Operands.Any(Search));
+        try
+        {
+            _ = ValuesOf(record);
+        }
+        catch (LoomException error) when (error.Code == LoomErrorCode.IndexNotBuilt)
+        {
+            Mismatch = error.Text;
+            throw;
+        }
     }
 }

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Loom.Core.Model;
 
 namespace Loom.Core.Records;
@@ -158,8 +157,7 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
             ReadOnlyMemory<byte> id = map.Keys.IdOf(put.Key);
             try
             {
-                using JsonDocument json = SelectorRun.Parse(put.Value);
-                SelectorRun run = new(KeyText.Of(id), json.RootElement);
+                SelectorRun run = SelectorRun.On(id, put.Value);
                 ReadOnlyMemory<byte>[] values = run.ValuesOf(index.Definition.Selector);
                 if (map.Has(index.Id) || !run.HasOnlyDefaults)
                 {

@@ -7,7 +7,7 @@ namespace Loom.Core.Records;
 /// constructor or a setter may change one, and a query for the changed value would then miss the record.
 /// </summary>
 /// <remarks>
-/// The store cannot run that code, so the application must. A difference fails only the queries of this map object
+/// The store cannot run that code, so the application must. A difference puts the index out of use only for this map object
 /// (<see cref="IndexLayout.Mismatch"/>), because the index is right for a version that lacks that code.
 /// </remarks>
 internal sealed class IndexVerifier(ILoomStore store, MapIndexes map, IndexLayout index)
@@ -43,6 +43,7 @@ internal sealed class IndexVerifier(ILoomStore store, MapIndexes map, IndexLayou
         if (IsDone)
         {
             index.Mismatch = null;
+            index.IsVerified = true;
         }
 
         return true;

@@ -3,18 +3,21 @@ using Loom.Core.Records;
 namespace Loom;
 
 /// <summary>
-/// The records of a map in the order of something in their values. Records with the same indexed value are in the order
-/// of their keys. The store changes the index together with each record, whichever caller writes or deletes it. Safe
-/// from any thread.
+/// An index that <c>AddIndex</c> has declared. Queries never name it: Loom picks it where it makes one faster. The store
+/// changes it together with each record, whichever caller writes or deletes that. Safe from any thread.
 /// </summary>
-/// <typeparam name="TBy">The indexed value: any type that can be a key, and also decimal, double, float, TimeSpan or
-/// TimeOnly. Parts of a tuple may be null.</typeparam>
-/// <typeparam name="TKey">The key of the map.</typeparam>
-/// <typeparam name="TValue">The value of the map.</typeparam>
-public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TValue>
+public sealed class LoomIndex
 {
-    internal LoomIndex(Selection<TKey, TValue> source, KeyFormat format)
-        : base(source, format) { }
+    private readonly Writer writer;
+    private readonly MapIndexes map;
+    private readonly IndexLayout index;
+
+    internal LoomIndex(Writer writer, MapIndexes map, IndexLayout index)
+    {
+        this.writer = writer;
+        this.map = map;
+        this.index = index;
+    }
 
     /// <summary>
     /// Has the store build this index for the records that the map has, and waits for that, while others go on writing. It
@@ -36,7 +39,7 @@ public sealed class LoomIndex<TBy, TKey, TValue> : LoomOrderedSet<TBy, TKey, TVa
     /// </exception>
     public Task<long> RebuildAsync(CancellationToken cancellationToken = default)
     {
-        Source.Writer.ThrowIfInTransaction();
-        return new IndexRequest(Source.Writer.Store, Source.Map.Indexes, Source.Index!).RunAsync(cancellationToken);
+        writer.ThrowIfInTransaction();
+        return new IndexRequest(writer.Store, map, index).RunAsync(cancellationToken);
     }
 }

@@ -16,12 +16,13 @@ namespace Loom.Core.Records;
 /// <param name="readKey">Turns the id of a record into its key.</param>
 internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, object> readKey)
 {
-    private const int MaxIndexes = 16;
+    public const int MaxIndexes = 16;
 
     private readonly Lock gate = new();
-    private readonly List<IndexLayout> all = [];
     private readonly HashSet<string> removed = [];
+    private volatile IndexLayout[] all = [];
     private volatile bool isFixed;
+    private long redefinedAt;
 
     public string Name => name;
 
@@ -37,7 +38,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
 
     /// <summary>
     /// Whether a host has declared this map (<c>AddMap</c>). A declared map stands for a version of the application.
-    /// Its indexes are built in the background, and its calls wait for that.
+    /// Its indexes are built in the background, and its writes wait for a unique one.
     /// </summary>
     public bool IsDeclared { get; private set; }
 
@@ -60,6 +61,18 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
         }
     }
 
+    /// <summary>The indexes that were added so far. A query uses these, and so does not keep others from being added.</summary>
+    public IReadOnlyList<IndexLayout> Added => all;
+
+    /// <summary>Returns true for a declared map, at most once in ten seconds. A query then defines a missing index again.</summary>
+    public bool IsDueForRedefinition(DateTimeOffset now)
+    {
+        long last = Volatile.Read(ref redefinedAt);
+        return IsDeclared
+            && Math.Abs(now.UtcTicks - last) >= 10 * TimeSpan.TicksPerSecond
+            && Interlocked.CompareExchange(ref redefinedAt, now.UtcTicks, last) == last;
+    }
+
     /// <summary>Marks the map as declared by a host, and fixes its indexes.</summary>
     public void Declare()
     {
@@ -72,14 +85,14 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
         lock (gate)
         {
             RequireNewName(index.Name);
-            if (all.Count == MaxIndexes)
+            if (all.Length == MaxIndexes)
             {
                 throw new InvalidOperationException(
-                    $"The map '{name}' has {MaxIndexes} indexes, and cannot have more."
+                    $"The map '{name}' has {MaxIndexes} indexes, and cannot have more. Replace the AddIndex of one that you need least with RemoveIndex. An index is seldom needed beside one that starts with the same parts."
                 );
             }
 
-            all.Add(index);
+            all = [.. all, index];
         }
     }
 
@@ -129,7 +142,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     private void RequireNewName(string index)
     {
         CheckName(index);
-        if (removed.Contains(index) || all.Exists(other => other.Name == index))
+        if (removed.Contains(index) || Array.Exists(all, other => other.Name == index))
         {
             throw new ArgumentException(
                 $"The map '{name}' names the index '{index}' twice. Use a new name.",

@@ -111,7 +111,7 @@ internal static class IndexCommands
         IEnumerable<string> lines = groups
             .Take(Shown)
             .Select(ids => string.Join(" and ", ids.Take(Shown).Select(id => RecordKeyText.Show(KeyText.Bytes(id)))));
-        string? unknown = await new IndexSearch(map.Keys, index).DescribeUnknownAsync(store, map.Token);
+        string? unknown = await IndexSurvey.DescribeUnknownAsync(store, map.Keys, index, map.Token);
         IndexOutput summary = Describe(index);
         return summary with
         {

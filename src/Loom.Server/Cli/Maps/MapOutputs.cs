@@ -51,6 +51,18 @@ internal sealed record RecordOutput(
 /// </summary>
 internal sealed record RecordListOutput(long Revision, bool More) : IJsonOutput;
 
+/// <summary>The JSON output of <c>loom map find --count</c>.</summary>
+internal sealed record RecordCountOutput(long Revision, long Count) : IJsonOutput;
+
+/// <summary>The JSON output of <c>loom map find --explain</c> (<see cref="QueryExplanation"/>).</summary>
+internal sealed record ExplanationOutput(
+    string? Index,
+    long RecordsRead,
+    long RecordsUsed,
+    bool SortsInMemory,
+    string? Advice
+) : IJsonOutput;
+
 /// <summary>
 /// The JSON output of a command that changes a map: the revision of the change.
 /// </summary>

@@ -109,7 +109,7 @@ internal sealed class Deployment(ClassChange change, ClassForm form)
 
     private async Task ExpectKeysAsync(Func<Sample, Task<int[]>>? find, Sample value, int[] keys)
     {
-        // An index has no entry for null.
+        // Other records may have null too.
         if (find is null || next.ValueOf(value) is null)
         {
             return;

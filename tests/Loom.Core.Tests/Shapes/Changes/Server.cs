@@ -76,11 +76,17 @@ internal sealed class Server<T>(ILoomStore store, string name, SourceRelease rel
     private async Task<Func<Sample, Task<int[]>>> AddIndexOnAsync<TBy>(PropertyInfo property)
     {
         ParameterExpression record = Expression.Parameter(typeof(T));
-        LoomIndex<TBy, int, T> index = map.AddIndex(
+        LoomIndex index = map.AddIndex(
             "value",
             Expression.Lambda<Func<T, TBy?>>(Expression.Property(record, property), record)
         );
         await index.RebuildAsync();
-        return async sample => [.. await index.EqualTo((TBy)Release.ValueOf(sample)!).KeysAsync()];
+        Expression<Func<int, T, TBy>> select = Expression.Lambda<Func<int, T, TBy>>(
+            Expression.Property(record, property),
+            Expression.Parameter(typeof(int)),
+            record
+        );
+        return async sample =>
+            [.. await map.WhereEqual(select, (TBy)Release.ValueOf(sample)!).KeysByIndexAsync("value")];
     }
 }

@@ -1,0 +1,149 @@
+namespace Loom.Core.Model;
+
+/// <summary>Filters, sorts and groups the records that it is given, and tells when a range has nothing more to offer.</summary>
+/// <remarks>
+/// The store runs one for each step of a query. The caller runs one more over what the steps return, and so merges them. In
+/// a transaction the caller's scan gets all records. Because it is the same code everywhere, so is the answer (rule X9).
+/// </remarks>
+internal sealed class QueryScan
+{
+    private readonly ScanRequest request;
+    private readonly RowOrder order;
+    private readonly Evaluator evaluator;
+    private readonly Scalar[] sortValues;
+
+    /// <param name="request">The query.</param>
+    /// <param name="evaluator">Has the present record.</param>
+    /// <param name="maxBytes">The max memory of the rows (<see cref="TopRows"/>).</param>
+    public QueryScan(ScanRequest request, Evaluator evaluator, long maxBytes)
+    {
+        this.request = request;
+        this.evaluator = evaluator;
+        order = request.Order;
+        sortValues = new Scalar[order.Keys.Length];
+        Rows = new(order, request.Limit, maxBytes);
+        Groups = request.Grouping is null ? null : new(request.Grouping, order);
+        MaySkip = request.Ranges.Length == 1;
+    }
+
+    public TopRows Rows { get; }
+
+    public GroupTable? Groups { get; }
+
+    /// <summary>How many records were offered.</summary>
+    public long Matched { get; private set; }
+
+    /// <summary>How many rows of <see cref="ScanRequest.Skip"/> were dropped.</summary>
+    public long Skipped { get; private set; }
+
+    /// <summary>
+    /// Whether the scan may drop the rows that the query skips, as soon as they are known to come first. That needs all
+    /// matching records to arrive, and in the order of one range.
+    /// </summary>
+    public bool MaySkip { get; set; }
+
+    /// <summary>Whether no record that follows the last added one in its range can be among the results.</summary>
+    public bool IsRangeDone { get; private set; }
+
+    public long Bytes => Rows.Bytes + (Groups?.Bytes ?? 0);
+
+    private bool ArrivesInOrder => request.SortedKeys > order.Keys.Length;
+
+    private int SortedKeys => Math.Min(request.SortedKeys, order.Keys.Length);
+
+    /// <summary>
+    /// Computes all terms on the evaluator's record, and returns whether it passes the filter. It changes nothing, so the
+    /// caller may try again with another form of the record.
+    /// </summary>
+    public bool Evaluate()
+    {
+        IsRangeDone = false;
+        if (request.Filter is { } filter && !evaluator.Holds(filter))
+        {
+            return false;
+        }
+
+        ValueRoom room = default;
+        for (int i = 0; i < sortValues.Length; i++)
+        {
+            sortValues[i] = room.Take(evaluator.Evaluate(order.Keys[i].Term));
+        }
+
+        if (Groups is not null && request.KnownTypes is { } types && types.Lack(evaluator.Json))
+        {
+            evaluator.NeedsApplication = true;
+        }
+
+        Groups?.Evaluate(evaluator, ref room);
+        return true;
+    }
+
+    /// <summary>Counts the record that has just passed <see cref="Evaluate"/>.</summary>
+    /// <returns>Whether it is among the best rows so far. The caller must then call <see cref="Keep"/>.</returns>
+    public bool Offer(ReadOnlySpan<byte> id)
+    {
+        Matched++;
+        if (Groups is not null)
+        {
+            Groups.Add(sortValues, id);
+            return false;
+        }
+
+        if (request.After is { } after && order.Compare(sortValues, id, after) <= 0)
+        {
+            return false;
+        }
+
+        if ((Rows.Bound ?? request.Before) is { } bound && order.Compare(sortValues, id, bound) > 0)
+        {
+            IsRangeDone = IsBehindAllBefore(bound);
+            return false;
+        }
+
+        DropSkippedRows();
+        if (MaySkip && ArrivesInOrder && Skipped < request.Skip)
+        {
+            NoteSkipped(1);
+            return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Keeps the record that <see cref="Offer"/> has just accepted.</summary>
+    public void Keep(ReadOnlySpan<byte> id, KeyValue? record)
+    {
+        Row row = new(
+            new(Array.ConvertAll(sortValues, static one => one.Detach()), id.ToArray()),
+            record,
+            evaluator.Columns
+        );
+        Rows.Add(row);
+        IsRangeDone = ArrivesInOrder && Rows.Bound is { } bound && order.Compare(row.Place, bound) >= 0;
+    }
+
+    /// <summary>Notes that rows were dropped which come behind all that this scan has kept, or tie with them.</summary>
+    public void NoteSkipped(long rows)
+    {
+        Skipped += Rows.Count + rows;
+        Rows.Drop(rows);
+    }
+
+    /// <summary>Returns whether the present record, and so all that follow it in its range, come behind a place.</summary>
+    private bool IsBehindAllBefore(RowPlace place) =>
+        ArrivesInOrder || order.Compare(sortValues, place.Values, SortedKeys) > 0;
+
+    /// <summary>Drops the kept rows if all of them are to be skipped, and no later record can come between them.</summary>
+    private void DropSkippedRows()
+    {
+        if (
+            MaySkip
+            && Skipped + Rows.Count <= request.Skip
+            && Rows is { Bound: null, Last: { } last }
+            && IsBehindAllBefore(last)
+        )
+        {
+            NoteSkipped(0);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using System.Text.Json;
+
+namespace Loom.Core.Model;
+
+/// <summary>What one step of a query has found, beside its records.</summary>
+/// <remarks>
+/// It is the value of the first pair of the step's <see cref="RangeResult"/>. Each further pair is a stored record.
+/// That is one of the step's best rows, or a record that only the application can evaluate.
+/// </remarks>
+/// <param name="Next">Where the next step goes on.</param>
+/// <param name="RecordsRead">How many records the step has read.</param>
+/// <param name="RecordsMatched">How many of those have passed the filter.</param>
+/// <param name="Skipped">How many rows of <see cref="ScanRequest.Skip"/> it has dropped.</param>
+/// <param name="Groups">The state of each group, over the records of this step.</param>
+internal sealed record ScanResponse(
+    ScanPosition Next,
+    long RecordsRead,
+    long RecordsMatched,
+    long Skipped,
+    GroupState[] Groups
+)
+{
+    public static ScanResponse Read(RangeResult step) =>
+        JsonSerializer.Deserialize(step.KeyValues[0].Value.Span, ScanJson.Default.ScanResponse)!;
+
+    public KeyValue ToPair() =>
+        new(
+            "scan"u8.ToArray(),
+            JsonSerializer.SerializeToUtf8Bytes(this, ScanJson.Default.ScanResponse),
+            default,
+            default,
+            0,
+            LeaseId.None
+        );
+}
+
+/// <summary>One group, in the form in which a step returns it.</summary>
+/// <param name="Keys">The values of its keys.</param>
+/// <param name="First">The place of its first record.</param>
+/// <param name="Aggregates">The <see cref="Accumulator.State"/> of each aggregate.</param>
+internal sealed record GroupState(Scalar[] Keys, RowPlace First, Scalar[][] Aggregates);

@@ -1,0 +1,105 @@
+using System.Numerics;
+
+namespace Loom.Core.Model;
+
+/// <summary>Computes the operators and casts of numbers as C# does. Where C# would throw, the result is null.</summary>
+/// <remarks>
+/// An error would depend on which records a query happens to read, and so on its index. With null, a record whose divisor
+/// is 0 just fails each comparison.
+/// </remarks>
+internal static class Arithmetic
+{
+    /// <summary>Computes an operator on two values that are not null.</summary>
+    public static Scalar Apply(Term term, in Scalar left, in Scalar right)
+    {
+        try
+        {
+            return (left.Kind, right.Kind) switch
+            {
+                (ScalarKind.Integer, ScalarKind.Integer) => OfIntegers(term, left.Integer, right.Integer),
+                (ScalarKind.Decimal, ScalarKind.Decimal) => Divides(term) && right.Decimal == 0
+                    ? Scalar.Null
+                    : Scalar.Of(Compute(term.Kind, left.Decimal, right.Decimal)),
+                (ScalarKind.Double, ScalarKind.Double) => Rounded(term, Compute(term.Kind, left.Double, right.Double)),
+                _ => TimeFunctions.Apply(term.Kind, left, right),
+            };
+        }
+        catch (Exception outside) when (outside is OverflowException or ArgumentOutOfRangeException)
+        {
+            return Scalar.Null;
+        }
+    }
+
+    /// <summary>Casts a number to the form of a term.</summary>
+    public static Scalar Convert(Term term, in Scalar value)
+    {
+        try
+        {
+            return (value.Kind, term.FormKind) switch
+            {
+                (ScalarKind.Integer, ScalarKind.Integer) => Wrapped(term, value.Integer),
+                (ScalarKind.Integer, ScalarKind.Decimal) => Scalar.Of((decimal)value.Integer),
+                (ScalarKind.Integer, ScalarKind.Double) => Rounded(term, (double)value.Integer),
+                (ScalarKind.Decimal, ScalarKind.Integer) => Exact(term, (Int128)value.Decimal),
+                (ScalarKind.Decimal, ScalarKind.Double) => Rounded(term, (double)value.Decimal),
+                (ScalarKind.Double, ScalarKind.Integer) => Saturated(term, value.Double),
+
+                // A float becomes a decimal with 7 digits, and a double one with 15.
+                (ScalarKind.Double, ScalarKind.Decimal) => Scalar.Of(
+                    term.Bits == 32 ? (decimal)(float)value.Double : (decimal)value.Double
+                ),
+                (ScalarKind.Double, ScalarKind.Double) => Rounded(term, value.Double),
+                _ => throw new FormatException($"A value of the kind {value.Kind} cannot be cast to {term.Form}."),
+            };
+        }
+        catch (OverflowException)
+        {
+            return Scalar.Null;
+        }
+    }
+
+    private static bool Divides(Term term) => term.Kind is TermKind.Divide or TermKind.Remainder;
+
+    private static Scalar OfIntegers(Term term, Int128 left, Int128 right) =>
+        term.Kind switch
+        {
+            _ when Divides(term) && right == 0 => Scalar.Null,
+            TermKind.BitAnd => Scalar.Of(left & right),
+            TermKind.BitOr => Scalar.Of(left | right),
+            _ => Wrapped(term, Compute(term.Kind, left, right)),
+        };
+
+    private static T Compute<T>(TermKind kind, T left, T right)
+        where T : INumber<T> =>
+        kind switch
+        {
+            TermKind.Add => left + right,
+            TermKind.Subtract => left - right,
+            TermKind.Multiply => left * right,
+            TermKind.Divide => left / right,
+            TermKind.Remainder => left % right,
+            _ => throw new FormatException($"{kind} is no operator of these numbers."),
+        };
+
+    private static Scalar Rounded(Term term, double value) =>
+        Scalar.Of(term.Form == KeyForms.Float ? (float)value : value);
+
+    private static Scalar Wrapped(Term term, Int128 value)
+    {
+        int unused = 64 - term.Bits;
+        ulong shifted = (ulong)value << unused;
+        return term.IsUnsigned ? Scalar.Of((Int128)(shifted >> unused)) : Scalar.Of((long)shifted >> unused);
+    }
+
+    private static Scalar Exact(Term term, Int128 value) =>
+        Wrapped(term, value).Integer == value ? Scalar.Of(value) : Scalar.Null;
+
+    private static Scalar Saturated(Term term, double value) =>
+        (term.Bits, term.IsUnsigned) switch
+        {
+            (64, true) => Scalar.Of((Int128)ulong.CreateSaturating(value)),
+            (64, false) => Scalar.Of(long.CreateSaturating(value)),
+            (32, true) => Scalar.Of(uint.CreateSaturating(value)),
+            _ => Wrapped(term, int.CreateSaturating(value)),
+        };
+}

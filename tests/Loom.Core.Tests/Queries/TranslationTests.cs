@@ -1,0 +1,307 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Loom.TestNodes;
+using NUnit.Framework;
+
+namespace Loom.Core.Tests.Queries;
+
+/// <summary>Goal: each part of a query is translated or refused by name, and its few differences from C# are the promised ones.</summary>
+[OnEachStore]
+internal sealed class TranslationTests
+{
+    [Test]
+    public async Task A_part_that_no_rule_knows_is_refused_by_its_name()
+    {
+        LoomMap<int, Item> map = SuiteStore.Open().Map<int, Item>("items");
+        Func<string, bool> test = tag => tag == "a";
+        Address address = new("Oslo", 1);
+        HashSet<string> unaccented = new(
+            StringComparer.Create(CultureInfo.InvariantCulture, CompareOptions.IgnoreNonSpace)
+        );
+        (string Named, Func<Task> Query)[] refused =
+        [
+            ("IsOdd(", () => map.AnyAsync(o => IsOdd(o.Count))),
+            ("Skip(1)", () => map.AnyAsync(o => o.Tags.Skip(1).Contains("a"))),
+            ("Take(1)", () => map.AnyAsync(o => o.Tags.Take(1).Any())),
+            ("OrderBy(", () => map.AnyAsync(o => o.Tags.OrderBy(t => t).First() == "a")),
+            ("Distinct().Count()", () => map.AnyAsync(o => o.Tags.Distinct().Count() > 1)),
+            ("Any(test)", () => map.AnyAsync(o => o.Tags.Any(test))),
+            ("(t, i)", () => map.AnyAsync(o => o.Tags.Where((t, i) => i > 0).Any())),
+            ("FirstOrDefault(\"a\")", () => map.AnyAsync(o => o.Tags.FirstOrDefault("a") == "a")),
+            ("Trim(x)", () => map.AnyAsync(o => o.Name!.Trim('x') == "")),
+            ("ToString()", () => map.AnyAsync(o => o.Count.ToString() == "1")),
+            ("record.Count", () => map.AnyAsync(o => o.Name + o.Count == "a1")),
+            ("LocalDateTime", () => map.AnyAsync(o => o.Due!.Value.LocalDateTime.Day == 1)),
+            ("record.Address == address", () => map.AnyAsync(o => o.Address == address)),
+            ("compared with 0", () => map.AnyAsync(o => string.CompareOrdinal(o.Name, "a") == -1)),
+            ("a Select with a random value", () =>
+                map.Select(o => new { Id = Guid.NewGuid() }).Select(row => new { row.Id, Again = row.Id }).ToListAsync()
+            ),
+            ("ignore nothing but case", () => map.AnyAsync(o => unaccented.Contains(o.Name!))),
+            ("NewGuid()", () => map.OrderBy(o => Guid.NewGuid()).ToListAsync()),
+            ("record.Tags", () => map.OrderBy(o => o.Tags).ToListAsync()),
+            ("record.Revision", () => map.WithKeys().OrderBy(one => one.Revision).ToListAsync()),
+            ("group needs the records", () => map.GroupBy(o => o.Tenant).ToListAsync()),
+            ("group.First()", () => map.GroupBy(o => o.Tenant).Select(g => g.First().Name).ToListAsync()),
+            ("Distinct().Count()", () =>
+                map.GroupBy(o => o.Tenant).Select(g => g.Select(o => o.Name).Distinct().Count()).ToListAsync()
+            ),
+            ("A filter cannot follow Skip or Take", () => map.Take(2).AnyAsync(o => o.IsActive)),
+            ("OrderBy cannot follow Skip or Take", () => map.Skip(2).OrderBy(o => o.At).ToListAsync()),
+        ];
+
+        foreach ((string named, Func<Task> query) in refused)
+        {
+            await Assert.ThatAsync(
+                () => query(),
+                Throws
+                    .TypeOf<NotSupportedException>()
+                    .With.Message.Contains(named)
+                    .And.Message.Contains("AsAsyncEnumerable()")
+            );
+        }
+    }
+
+    [Test]
+    public async Task The_last_Select_may_be_any_code_and_variables_count_when_the_query_runs()
+    {
+        LoomMap<int, Item> map = await FillAsync(new() { Count = 1 }, new() { Count = 2 }, new() { Count = 3 });
+        int[] wanted = [1];
+        Item? filter = null;
+        LoomQuery<string> query = map.Where(o => wanted.Contains(o.Count) && (filter == null || o.Name == filter.Name))
+            .Select(o => $"{IsOdd(o.Count)} {wanted.Contains(o.Count)}");
+
+        wanted = [2, 3];
+
+        Assert.That(await query.ToListAsync(), Is.EqualTo(new[] { "False True", "True True" }));
+    }
+
+    [Test]
+    public async Task A_local_time_is_refused_and_both_ways_out_work()
+    {
+        LoomMap<int, Item> map = await FillAsync(new Item { At = DateTime.UtcNow.AddDays(2) });
+
+        await Assert.ThatAsync(
+            () => map.CountAsync(o => o.At >= DateTime.Today),
+            Throws.ArgumentException.With.Message.Contains("UtcNow")
+        );
+        Assert.That(
+            await map.CountAsync(o => o.At >= DateTime.UtcNow && o.At >= DateTime.Today.ToUniversalTime()),
+            Is.EqualTo(1)
+        );
+    }
+
+    [Test]
+    public async Task Where_CSharp_would_throw_the_value_is_null()
+    {
+        LoomMap<int, Item> map = await FillAsync(
+            new() { Count = 0 },
+            new()
+            {
+                Count = 2,
+                Name = "a",
+                Address = new("Oslo", 1),
+                Tags = ["x"],
+            }
+        );
+
+        Assert.That(await map.Where(o => 4 / o.Count > 0).KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Assert.That(
+            await map.Where(o => o.Name!.Contains('a') && o.Address!.City == "Oslo" && o.Tags[0] == "x").KeysAsync(),
+            Is.EqualTo(new[] { 1 })
+        );
+        Assert.That(await map.Where(o => o.Address!.City != "Oslo").KeysAsync(), Is.EqualTo(new[] { 0 }));
+    }
+
+    [Test]
+    public async Task Text_sorts_as_people_expect_with_and_without_an_index([Values] bool hasIndex)
+    {
+        string?[] sorted =
+        [
+            null,
+            "",
+            "10",
+            "9",
+            "Ábel",
+            "Ærø",
+            "de Vries",
+            "eclair",
+            "Eclair",
+            "éclair",
+            "Łódź",
+            "Strasse",
+            "Straße",
+            "Zimmer",
+            "Άλφα",
+            "ёж",
+        ];
+        LoomMap<int, Item> map = SuiteStore.Open().Map<int, Item>("items");
+        if (hasIndex)
+        {
+            map.AddIndex("name", o => o.Name);
+        }
+
+        await map.FillAsync(Enumerable.Reverse(sorted).Select(name => new Item { Name = name }));
+
+        Assert.That(await map.OrderBy(o => o.Name).Select(o => o.Name).ToListAsync(), Is.EqualTo(sorted));
+        Assert.That(await map.CountAsync(o => o.Name!.CompareTo("Eclair") > 0), Is.EqualTo(7));
+        Assert.That(
+            await map.CountAsync(o => string.Compare(o.Name, "9", StringComparison.Ordinal) < 0),
+            Is.EqualTo(3)
+        );
+    }
+
+    [Test]
+    public async Task A_collection_that_ignores_case_does_so_in_a_query()
+    {
+        LoomMap<int, Profile> map = SuiteStore.Open().Map<int, Profile>("profiles");
+        await map.FillAsync(new Profile { Name = "Ann", Claims = { ["Email"] = "a@b" } });
+        Dictionary<string, int> names = new(StringComparer.OrdinalIgnoreCase) { ["ann"] = 1 };
+        HashSet<string> set = new(names.Keys, StringComparer.OrdinalIgnoreCase);
+
+        Assert.That(
+            await map.CountAsync(p => p.Claims["email"] == "a@b" && p.Claims.ContainsKey("EMAIL")),
+            Is.EqualTo(1)
+        );
+        Assert.That(await map.CountAsync(p => set.Contains(p.Name) && names.Keys.Contains(p.Name)), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_converter_is_checked_and_one_that_stores_another_value_is_refused()
+    {
+        LoomMap<int, Priced> map = SuiteStore.Open().Map<int, Priced>("priced");
+        Ulid id = Ulid.NewUlid();
+        await map.FillAsync(new Priced(id, new(7), 1.5m));
+
+        Assert.That(
+            await map.Where(p => p.Id == id && p.Owner == new OwnerId(7))
+                .GroupBy(p => p.Owner)
+                .Select(g => g.Key)
+                .SingleAsync(),
+            Is.EqualTo(new OwnerId(7))
+        );
+        await Assert.ThatAsync(
+            () => map.CountAsync(p => p.Price > 100),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("converter")
+        );
+    }
+
+    [Test]
+    public async Task A_navigation_to_another_map_is_refused_and_the_advised_query_works()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, PostEntity> posts = store.Map<int, PostEntity>("posts");
+        LoomMap<int, CommentEntity> comments = store.Map<int, CommentEntity>("comments");
+        await posts.FillAsync(new PostEntity(), new PostEntity());
+        await comments.FillAsync(new CommentEntity { PostId = 1 });
+
+        Assert.That(
+            () => posts.Where(post => !post.Comments.Any()),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("'comments'")
+        );
+        Assert.That(() => posts.Select(post => post.Comments.Count), Throws.TypeOf<NotSupportedException>());
+        Assert.That(
+            () => comments.Where(comment => comment.Post!.Title == ""),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("'posts'")
+        );
+
+        List<int> commented = await comments.Select(comment => comment.PostId).Distinct().ToListAsync();
+        Assert.That(await posts.Where((id, _) => !commented.Contains(id)).KeysAsync(), Is.EqualTo(new[] { 0 }));
+    }
+
+    [Test]
+    public async Task Derived_types_can_be_selected()
+    {
+        LoomMap<int, Pet> map = SuiteStore.Open().Map<int, Pet>("pets");
+        await map.FillAsync(new Dog("Rex", 2), new Cat("Tom"), new Dog("Bo", 5));
+
+        Assert.That(
+            await map.OfType<Dog>().OrderByDescending(dog => dog.Tricks).ToListAsync(),
+            Is.EqualTo(new Dog[] { new("Bo", 5), new("Rex", 2) })
+        );
+    }
+
+    [Test]
+    public async Task A_map_that_is_no_JSON_is_queried_by_its_key()
+    {
+        LoomMap<int, string> map = new(SuiteStore.Open(), "packed", LoomSerializer.MessagePack<string>());
+        await map.FillAsync("a", "b", "c");
+
+        Assert.That(await map.Where((key, _) => key % 2 == 0).Reverse().ToListAsync(), Is.EqualTo(new[] { "c", "a" }));
+        await Assert.ThatAsync(
+            () => map.AnyAsync(text => text == "a"),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("JSON")
+        );
+        Assert.That(await map.AsAsyncEnumerable().AnyAsync(text => text == "a"), Is.True);
+    }
+
+    [Test]
+    public async Task Totals_of_nothing_and_totals_that_do_not_fit_are_those_of_LINQ()
+    {
+        LoomMap<int, Item> map = await FillAsync(new() { Count = int.MaxValue }, new() { Count = 1 });
+        LoomQuery<Item> none = map.Where(o => o.Count < 0);
+
+        Assert.That(
+            (
+                await none.SumAsync(o => o.Price),
+                await none.MaxAsync(o => (int?)o.Count),
+                await none.AverageAsync(o => o.Score)
+            ),
+            Is.EqualTo((0m, (int?)null, (double?)null))
+        );
+        await Assert.ThatAsync(
+            () => none.MaxAsync(o => o.Count),
+            Throws.InvalidOperationException.With.Message.Contains("Int32?")
+        );
+        await Assert.ThatAsync(() => none.FirstAsync(), Throws.InvalidOperationException);
+        await Assert.ThatAsync(() => map.SingleOrDefaultAsync(), Throws.InvalidOperationException);
+        await Assert.ThatAsync(() => map.SumAsync(o => o.Count), Throws.TypeOf<OverflowException>());
+        Assert.That(await map.SumAsync(o => (long)o.Count), Is.EqualTo(1L + int.MaxValue));
+    }
+
+    private static bool IsOdd(int number) => number % 2 == 1;
+
+    private static async Task<LoomMap<int, Item>> FillAsync(params Item[] items)
+    {
+        LoomMap<int, Item> map = SuiteStore.Open().Map<int, Item>("items");
+        await map.FillAsync(items);
+        return map;
+    }
+
+    private sealed class Profile
+    {
+        public string Name { get; set; } = "";
+
+        public Claims Claims { get; } = [];
+    }
+
+    private sealed class Claims() : Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+
+    private sealed class PostEntity
+    {
+        public string Title { get; set; } = "";
+
+        public List<CommentEntity> Comments { get; set; } = [];
+    }
+
+    private sealed class CommentEntity
+    {
+        public int PostId { get; set; }
+
+        public PostEntity? Post { get; set; }
+    }
+
+    private readonly record struct OwnerId(long Value);
+
+    private sealed record Priced(Ulid Id, OwnerId Owner, [property: JsonConverter(typeof(Cents))] decimal Price);
+
+    private sealed class Cents : JsonConverter<decimal>
+    {
+        public override decimal Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.GetDecimal() / 100;
+
+        public override void Write(Utf8JsonWriter writer, decimal value, JsonSerializerOptions options) =>
+            writer.WriteNumberValue(value * 100);
+    }
+}
