@@ -2,7 +2,9 @@
 // a client in this same process, so that the CPU of both ends counts.
 using System.Diagnostics;
 
-(string directory, string port, int records) = (args[0], args[1], int.Parse(args[2]));
+string directory = args[0];
+string port = args[1];
+int records = int.Parse(args[2]);
 WebApplicationBuilder builder = WebApplication.CreateBuilder([$"--Kestrel:Endpoints:Loom:Url=http://127.0.0.1:{port}"]);
 builder.Logging.ClearProviders();
 builder

@@ -145,7 +145,7 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
     {
         try
         {
-            await IndexView.RequireKnownValuesAsync(new(store), map, own, at: default, ct).ConfigureAwait(false);
+            await IndexView.RequireKnownValuesAsync(new(store), map, own, ct).ConfigureAwait(false);
         }
         catch (LoomException error) when (error.Code == LoomErrorCode.IndexNotBuilt)
         {

@@ -18,7 +18,7 @@ internal sealed class ScanStep
     /// <summary>The work after which a step ends. It stays below that of a read that counts as long.</summary>
     private const long StepWork = 12 << 20;
 
-    /// <summary>The work that a record beside the first may add. A query that needs more on one record is refused.</summary>
+    /// <summary>How far the last record of a step may exceed <see cref="StepWork"/>. Beyond that, the query is refused.</summary>
     private const long RecordWork = 256 << 20;
 
     private const int MaxPage = 256;

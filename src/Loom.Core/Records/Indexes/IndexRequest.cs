@@ -27,7 +27,7 @@ internal sealed class IndexRequest(ILoomStore store, MapIndexes map, IndexLayout
         // This also clears the problem of an earlier try, which the caller may have corrected a moment ago.
         await definitions.ChangeAsync(map.Verified(index), ct).ConfigureAwait(false);
         StoredIndex built = await WaitAsync(ct).ConfigureAwait(false);
-        await IndexView.RequireKnownValuesAsync(new(store), map, index, default, ct).ConfigureAwait(false);
+        await IndexView.RequireKnownValuesAsync(new(store), map, index, ct).ConfigureAwait(false);
 
         // In a host, the previous definition of the index stays while older processes use it.
         if (!map.IsDeclared)

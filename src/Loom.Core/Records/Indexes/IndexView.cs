@@ -48,14 +48,12 @@ internal sealed record IndexView(RangeResult First, IndexOverlay? Overlay)
         Reader reader,
         MapIndexes map,
         IndexLayout index,
-        Revision at,
         CancellationToken ct
     )
     {
         RangeQuery unknown = new(map.Keys.Unknown(index.Id))
         {
             Source = RangeSource.IndexAsIs,
-            Revision = at,
             KeysOnly = true,
             Limit = 1,
         };
