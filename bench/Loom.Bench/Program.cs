@@ -35,6 +35,8 @@ internal static class Program
                 return await JobsNode.RunAsync(rest);
             case [Failover.WorkerNode.Role, .. var rest]:
                 return await Failover.WorkerNode.RunAsync(rest);
+            case [Failover.PauseNode.Role, .. var rest]:
+                return await Failover.PauseNode.RunAsync(rest);
             case [BankNode.Role, .. var rest]:
                 return await BankNode.RunAsync(rest);
             case ["dotnext-node", .. var rest]:
@@ -91,6 +93,7 @@ internal static class Program
                 (rounds, o, r, token) => KillTestRun.RunAsync(rounds, r, Output(o, "kill-test") + ".md", token)
             ),
             Failover.JobFailoverRun.Create(args, commandLine, output, root),
+            Failover.JobPauseRun.Create(commandLine, output, root),
             Failover.FailoverRun.Create(args, commandLine, output, root),
             Simple(
                 "memory",

@@ -119,6 +119,10 @@ if (Environment.GetEnvironmentVariable("CALLS") == "workflows")
 {
     kinds = new WorkflowCalls(store).Kinds;
 }
+else if (Environment.GetEnvironmentVariable("CALLS") == "pages")
+{
+    kinds = await JobPages.PrepareAsync(store);
+}
 
 Console.WriteLine(string.Join(',', kinds.Keys));
 while (Console.ReadLine() is { } kind)

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Compares the puts, gets, loads, transfers and queries of the library in two checkouts: run.py BEFORE AFTER [PAIRS]
 
-Either may also be a program that side.py has built. With CALLS=workflows, it compares jobs and workflows instead.
+Either may also be a program that side.py has built. With CALLS=workflows, it compares jobs and workflows instead,
+and with CALLS=pages the lists of a queue with 75,000 done jobs.
 
 A difference of 2 % is smaller than this kind of machine drifts in a second. So both builds run at the same time, and
 take turns of 100 ms. Each ratio is the median over all turns of several pairs of processes.
@@ -58,7 +59,7 @@ def main():
         rate = statistics.median(after[0] for _, after in pairs)
         before, after = (statistics.median(pair[i][1] for pair in pairs) for i in (0, 1))
         cpu = statistics.median(after[2] / before[2] for before, after in pairs)
-        print(f"| {kind} | {rate:,.0f} | {median:.2f} | {low:.2f} to {high:.2f} | {before:,.0f} | {after:,.0f} | {cpu:.2f} |")
+        print(f"| {kind} | {rate:,.0f} | {median:.2f} | {low:.2f} to {high:.2f} | {before:,.0f} | {after:,.0f} | {cpu:.3g} |")
 
 
 main()

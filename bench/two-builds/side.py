@@ -13,7 +13,7 @@ PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
     <DefineConstants>{constants}</DefineConstants>
   </PropertyGroup>
   <ItemGroup>
-    <Compile Include="{source}/Program.cs;{source}/WorkflowCalls.cs" />
+    <Compile Include="{source}/Program.cs;{source}/WorkflowCalls.cs;{source}/JobPages.cs" />
     <Compile Include="{source}/SizeSteps.cs;{source}/../Loom.Bench/Bank/Account.cs" Condition="'{constants}' != ''" />
     <ProjectReference Include="{checkout}/src/Loom.Store/Loom.Store.csproj" />
     <ProjectReference Include="{checkout}/src/Loom.Jobs/Loom.Jobs.csproj" />

@@ -411,8 +411,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: loom, queue: mail}
             exp_annotations:
-              summary: A dead job of the queue mail of loom has left its work half done.
-              description: Its undo or clean-up is not done. Run loom jobs list --state dead. Fix the cause and retry the job.
+              summary: A job of the queue mail of loom has left its work half done.
+              description: An undo or a clean-up is not done, or a step has begun and not finished. Run loom jobs list --half-done.
 
   - name: LoomJobsParked
     interval: 4m
@@ -427,7 +427,7 @@ tests:
           - exp_labels: {severity: warning, job: loom, queue: mail}
             exp_annotations:
               summary: The queue mail of loom has parked jobs.
-              description: Run loom jobs list --state parked, which shows their errors. Deploy a fix, and they continue.
+              description: Run loom jobs list --state parked, which shows what they wait for. That is a fixed version, or a person.
 
   - name: LoomJobsWithoutWorker
     interval: 4m
@@ -444,20 +444,20 @@ tests:
               summary: The queue mail of loom has jobs and no worker for them.
               description: Run loom jobs status. Check the queue's name, and start a worker that has handlers for their kinds.
 
-  - name: LoomJobsNotTaken
+  - name: LoomJobsOverdue
     interval: 4m
     input_series:
-      - {series: 'loom_queue_stalled_seconds{job="loom", instance="a", queue="mail"}', values: 0x15 240+240x25}
-      - {series: 'loom_queue_stalled_seconds{job="loom", instance="a", queue="sms"}', values: 200x40}
+      - {series: 'loom_queue_oldest_due_seconds{job="loom", instance="a", queue="mail"}', values: 0x15 240+240x25}
+      - {series: 'loom_queue_oldest_due_seconds{job="loom", instance="a", queue="sms"}', values: 200x40}
     alert_rule_test:
-      - {alertname: LoomJobsNotTaken, eval_time: 1h, exp_alerts: []}
-      - alertname: LoomJobsNotTaken
+      - {alertname: LoomJobsOverdue, eval_time: 1h, exp_alerts: []}
+      - alertname: LoomJobsOverdue
         eval_time: 2h
         exp_alerts:
           - exp_labels: {severity: warning, job: loom, queue: mail}
             exp_annotations:
-              summary: No worker takes the jobs of the queue mail of loom.
-              description: Start a worker that has handlers for their kinds, and read its log.
+              summary: A job of the queue mail of loom has been due for five minutes.
+              description: Run loom doctor, which names the job and the likely cause, such as workers that are missing or full.
 
   - name: LoomSubscriptionLags
     interval: 4m

@@ -211,8 +211,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A dead job of the queue {{ $labels.queue }} of {{ $labels.job }} has left its work half done.
-          description: Its undo or clean-up is not done. Run loom jobs list --state dead. Fix the cause and retry the job.
+          summary: A job of the queue {{ $labels.queue }} of {{ $labels.job }} has left its work half done.
+          description: An undo or a clean-up is not done, or a step has begun and not finished. Run loom jobs list --half-done.
 
       - alert: LoomJobsParked
         expr: max by (job, queue) (loom_queue_jobs{state="parked"}) > 0
@@ -220,7 +220,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The queue {{ $labels.queue }} of {{ $labels.job }} has parked jobs.
-          description: Run loom jobs list --state parked, which shows their errors. Deploy a fix, and they continue.
+          description: Run loom jobs list --state parked, which shows what they wait for. That is a fixed version, or a person.
 
       - alert: LoomJobsWithoutWorker
         expr: min by (job, queue) (loom_queue_jobs_without_worker) > 0
@@ -230,13 +230,13 @@ groups:
           summary: The queue {{ $labels.queue }} of {{ $labels.job }} has jobs and no worker for them.
           description: Run loom jobs status. Check the queue's name, and start a worker that has handlers for their kinds.
 
-      - alert: LoomJobsNotTaken
-        expr: min by (job, queue) (loom_queue_stalled_seconds) > 300
+      - alert: LoomJobsOverdue
+        expr: min by (job, queue) (loom_queue_oldest_due_seconds) > 300
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: No worker takes the jobs of the queue {{ $labels.queue }} of {{ $labels.job }}.
-          description: Start a worker that has handlers for their kinds, and read its log.
+          summary: A job of the queue {{ $labels.queue }} of {{ $labels.job }} has been due for five minutes.
+          description: Run loom doctor, which names the job and the likely cause, such as workers that are missing or full.
 
       - alert: LoomSubscriptionLags
         expr: min by (job, subscription) (loom_store_subscription_lag_seconds) > 300

@@ -5,7 +5,11 @@ await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder
     .Services.AddLoom(builder.Configuration.GetSection("Loom"))
-    .AddJobHandler<Provisioner>(configure: options => options.MaxConcurrency = 4);
+    .AddJobHandler<Provisioner>(configure: options =>
+    {
+        options.MaxConcurrency = 4;
+        options.SilenceTimeout = TimeSpan.FromSeconds(1); // a quick takeover, because each step is safe to repeat
+    });
 builder.Services.AddSingleton<Provisioning>();
 builder.Services.AddSingleton(_ => new HttpClient { BaseAddress = new Uri(builder.Configuration["Cloud:Url"]!) });
 

@@ -91,7 +91,7 @@ public sealed class WorkflowAnalyzer : DiagnosticAnalyzer
             return false;
         }
 
-        if (WorkflowCode.IsEntry(method) || function.PassedTo()?.TargetMethod.Name == "RunWorkflowAsync")
+        if (WorkflowCode.IsStart(function))
         {
             return true;
         }

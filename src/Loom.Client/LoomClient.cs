@@ -300,6 +300,7 @@ public sealed class LoomClient : ILoomStore
             Datacenter = calls.Core.Settings.Datacenter ?? "",
             HasQuorum = response.HasQuorum,
             IsPausedAfterRestore = response.PausedAfterRestore,
+            QuotaBytes = response.QuotaBytes,
         };
     }
 

@@ -3,6 +3,7 @@ using Loom.Core.Model;
 using Loom.Core.Transactions;
 using Loom.Store.Access;
 using Loom.Store.Apply;
+using Loom.Store.Replica;
 using Loom.Store.Watch;
 
 namespace Loom;
@@ -79,6 +80,7 @@ public sealed partial class LoomStore
             throw query.History.WatchEnd(Replica.Machine.Current.CompactRevision);
         }
 
+        StoreReplica replica = Replica;
         WatchBookmarks? bookmarks = query.IncludeBookmarks ? new(stream) : null;
         while (
             bookmarks is null
@@ -86,6 +88,7 @@ public sealed partial class LoomStore
                 : await bookmarks.WaitToReadAsync(cancellationToken).ConfigureAwait(false)
         )
         {
+            await replica.WaitWhilePausedAsync(cancellationToken).ConfigureAwait(false);
             if (stream.TryRead(out WatchMessage? message))
             {
                 yield return message!.Batch ?? throw message.End!;

@@ -134,6 +134,7 @@ public sealed partial class LoomStore : ILoomReplica
                 MemberName = self?.Name,
                 Datacenter = self?.Datacenter ?? raft.ObserverDatacenter ?? "",
                 HasQuorum = status.HasQuorum,
+                QuotaBytes = status.QuotaBytes,
             }
         );
     }

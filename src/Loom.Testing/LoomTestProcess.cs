@@ -16,7 +16,7 @@ public sealed class LoomTestProcess
     {
         this.clock = clock;
         time = new ProcessTime(clock);
-        Replica = shared.Lend(time);
+        Replica = shared.Lend(time, time.WaitWhilePausedAsync);
         Store = new LoomStore(Replica);
     }
 
@@ -33,21 +33,36 @@ public sealed class LoomTestProcess
     public void Kill()
     {
         Replica.TakeBack();
-        time.SetPaused(false);
+        time.EndPause();
     }
 
     /// <summary>
-    /// Stops the timers of this process, as a paused virtual machine does. It renews no lease until
-    /// <see cref="ResumeAsync"/>. Its store still takes calls, so a test can try the late write of a former holder.
+    /// Freezes this process until <see cref="ResumeAsync"/>, as a debugger or a suspended virtual machine does. Its
+    /// timers stop, its watches deliver nothing, and all its calls but local reads wait. So it renews no lease, and
+    /// notices nothing. The test's clock moves on without it. A handler of a job may call this too.
     /// </summary>
-    public void Pause() => time.SetPaused(true);
+    /// <remarks>
+    /// Code that is running continues up to its next call of the store, or of <see cref="WaitWhilePausedAsync"/>. A call
+    /// that waits for a minute of real time throws <see cref="TimeoutException"/>. Stopping a worker or a host with
+    /// workers ends the pause of its process.
+    /// </remarks>
+    public void Pause() => time.Pause();
 
     /// <summary>
-    /// Ends a pause. Returns when the timers that fell due meanwhile have fired. The clock does not move.
+    /// Waits until this process is not paused. Await it where your own code must stand still during a pause, such as in
+    /// the fake of another service. After <see cref="Pause"/> in a handler, it works like a breakpoint.
+    /// </summary>
+    /// <exception cref="TimeoutException">The pause has lasted for a minute of real time.</exception>
+    public Task WaitWhilePausedAsync(CancellationToken cancellationToken = default) =>
+        time.WaitWhilePausedAsync(cancellationToken);
+
+    /// <summary>
+    /// Ends a pause, so the calls that have waited go on. Returns when the timers that fell due meanwhile have fired.
+    /// The clock does not move.
     /// </summary>
     public Task ResumeAsync(CancellationToken cancellationToken = default)
     {
-        time.SetPaused(false);
+        time.EndPause();
         return clock.AdvanceAsync(TimeSpan.Zero, runsJobs: false, cancellationToken);
     }
 }

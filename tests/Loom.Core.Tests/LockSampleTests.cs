@@ -51,6 +51,7 @@ internal sealed class LockSampleTests
 
         await using LockHandle current = await west.Store.LockAsync("locks/billing");
         await current.Fenced.PutAsync("billing/by", "west");
+        await east.ResumeAsync();
         try
         {
             await old.Fenced.PutAsync("billing/by", "east");

@@ -31,14 +31,51 @@ internal sealed class HeartbeatPlanTests
         Assert.That(plan.Next(Ms(500), isBusy: false), Is.EqualTo(HeartbeatOrder.Rest));
     }
 
+    /// <summary>A paused process sends nothing. In an outage it sends, and nothing is confirmed.</summary>
     [Test]
-    public void Each_false_alarm_pauses_the_heartbeats_for_longer_until_a_day_has_had_none()
+    public void By_default_a_worker_sits_out_15_s_of_silence_at_any_phase([Values] bool isPaused)
     {
-        HeartbeatBackoff backoff = new();
-        double[] minutes = [.. Enumerable.Range(0, 8).Select(_ => backoff.NoteFalseAlarm(backoff.Until).TotalMinutes)];
+        for (int from = 0; from < 4000; from += 37)
+        {
+            Assert.That(Simulate(Ms(from), Ms(from + 15_000), isPaused).GaveUp, Is.False, $"from {from} ms");
+            Assert.That(Simulate(Ms(from), Ms(from + 17_500), isPaused).GaveUp, Is.True, $"from {from} ms");
+        }
+    }
 
-        Assert.That(minutes, Is.EqualTo(new double[] { 1, 4, 16, 64, 256, 1024, 1440, 1440 }));
-        Assert.That(backoff.NoteFalseAlarm(backoff.Until + TimeSpan.FromHours(25)).TotalMinutes, Is.EqualTo(1));
+    [Test]
+    public void By_default_a_busy_worker_sends_35_heartbeats_a_minute() =>
+        Assert.That(Simulate(Ms(0), Ms(0), isPaused: false), Is.EqualTo((false, 35)));
+
+    /// <summary>Runs a busy worker for a minute. A response takes 200 ms, and none comes during the silence.</summary>
+    private static (bool GaveUp, int Beats) Simulate(TimeSpan silentFrom, TimeSpan silentUntil, bool isPaused)
+    {
+        HeartbeatPlan plan = new(new JobWorkerOptions().SilenceTimeout, Ms(0));
+        Queue<TimeSpan> sent = [];
+        int beats = 0;
+        for (TimeSpan now = Ms(0); now < Ms(60_000); now += Ms(10))
+        {
+            bool isSilent = now > silentFrom && now < silentUntil;
+            if (sent.TryPeek(out TimeSpan sentAt) && now >= sentAt + Ms(200))
+            {
+                bool isLost = now > silentFrom && sentAt < silentUntil - Ms(10);
+                plan.NoteResponse(HeartbeatOrder.Beat, sent.Dequeue(), !isLost, now);
+            }
+
+            HeartbeatOrder order =
+                now < plan.NextAt || (isSilent && isPaused) ? HeartbeatOrder.Wait : plan.Next(now, isBusy: true);
+            if (order == HeartbeatOrder.GiveUp)
+            {
+                return (true, beats);
+            }
+
+            if (order == HeartbeatOrder.Beat)
+            {
+                sent.Enqueue(now);
+                beats++;
+            }
+        }
+
+        return (false, beats);
     }
 
     private static TimeSpan Ms(int milliseconds) => TimeSpan.FromMilliseconds(milliseconds);

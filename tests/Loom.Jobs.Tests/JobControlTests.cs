@@ -12,7 +12,7 @@ internal sealed class JobControlTests
 {
     [Test]
     [Needs(Need.Memory)]
-    public async Task An_attempt_fails_at_its_own_time_limit_or_else_at_that_of_its_worker()
+    public async Task An_attempt_ends_at_its_own_time_limit_or_else_at_that_of_its_worker()
     {
         await using RunningQueue queue = new RunningQueue().Start(configure: options =>
             options.Timeout = TimeSpan.FromHours(1)
@@ -26,15 +26,18 @@ internal sealed class JobControlTests
                 Timeout = TimeSpan.FromMinutes(1),
             }
         );
-        await queue.Jobs.EnqueuePlainAsync(new() { Id = "usual", MaxAttempts = 1 });
+        await queue.Jobs.EnqueuePlainAsync(new() { Id = "usual" });
         await Wait.UntilAsync(() => queue.Begun.Length == 2);
 
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(1));
-        await queue.Jobs.UntilAsync("own", JobState.Dead);
+        await queue.Jobs.UntilAsync("own", JobState.Parked);
         Assert.That((await queue.Jobs.InfoAsync("own")).Error, Does.Contain("its time limit of 00:01:00"));
         Assert.That((await queue.Jobs.InfoAsync("usual")).State, Is.EqualTo(JobState.Running));
         await queue.Test.AdvanceAsync(TimeSpan.FromHours(1));
-        await queue.Jobs.UntilAsync("usual", JobState.Dead);
+        await Wait.UntilAsync(
+            async () => (await queue.Jobs.InfoAsync("usual")).Failures.Count > 0,
+            "the attempt has failed"
+        );
     }
 
     [Test]

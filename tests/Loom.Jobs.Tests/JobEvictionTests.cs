@@ -5,15 +5,11 @@ using NUnit.Framework;
 
 namespace Loom.Jobs.Tests;
 
-/// <summary>T8 on real members. The leases last an hour, so only the failure detector can end them.</summary>
+/// <summary>T8 on real members.</summary>
 [Category(Tier.Slow)]
 internal sealed class JobEvictionTests
 {
-    private static readonly JobWorkerOptions Options = new()
-    {
-        LeaseTimeToLive = TimeSpan.FromHours(1),
-        SilenceTimeout = TimeSpan.FromSeconds(4),
-    };
+    private static readonly JobWorkerOptions Options = new() { SilenceTimeout = TimeSpan.FromSeconds(4) };
 
     [Test]
     public Task A_worker_that_is_cut_off_is_cancelled_before_another_starts_its_job_with_the_same_attempt() =>
@@ -23,7 +19,7 @@ internal sealed class JobEvictionTests
             await using LoomClient client = cluster.Follower.Connect(options => options.Endpoints = [relay.Endpoint]);
             await using ManualWorker old = new JobQueue(client, "q").OpenManualWorker(Options);
             JobQueue jobs = new(cluster.Leader.Store, "q");
-            await jobs.EnqueuePlainAsync(new() { MaxAttempts = 1 });
+            await jobs.EnqueuePlainAsync();
             JobContext first = await old.NextAsync();
             await Wait.UntilAsync(() => !HeartbeatsAt(cluster.Leader).IsEmpty, "the leader has a heartbeat");
             await using ManualWorker next = jobs.OpenManualWorker(Options);
@@ -34,6 +30,18 @@ internal sealed class JobEvictionTests
             Assert.That(first.Held.Token.IsCancellationRequested, Is.True);
             Assert.That((second.Info.Attempts, second.Info.Takeovers), Is.EqualTo((1, 1)));
             await client.DisposeAsync();
+        });
+
+    [Test]
+    public Task The_leader_ends_a_silent_lease_long_before_its_time_to_live() =>
+        OnClusterAsync(async cluster =>
+        {
+            ILoomLeases leases = cluster.Follower.Store.Leases;
+            LeaseGrant lease = await leases.GrantAsync(TimeSpan.FromHours(1));
+
+            await leases.HeartbeatAsync(lease.Id, silenceMilliseconds: 100, default);
+
+            await Wait.UntilAsync(async () => !(await leases.GetAsync(lease.Id)).Exists, "the lease has ended");
         });
 
     [Test]

@@ -137,10 +137,10 @@ internal sealed class JobFailureTests
         }
 
         await test.AdvanceAsync(TimeSpan.FromHours(1));
-        Assert.That((await QueueSurvey.OfAsync(test.Store.Local(), jobs, default)).StalledSeconds, Is.Zero);
+        Assert.That((await QueueSurvey.OfAsync(test.Store.Local(), jobs, default)).OldestDueSeconds, Is.Zero);
         await test.AdvanceAsync(TimeSpan.FromHours(2));
         Assert.That(
-            (await QueueSurvey.OfAsync(test.Store.Local(), jobs, default)).StalledSeconds,
+            (await QueueSurvey.OfAsync(test.Store.Local(), jobs, default)).OldestDueSeconds,
             Is.GreaterThan(3000)
         );
     }

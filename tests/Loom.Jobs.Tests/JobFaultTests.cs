@@ -124,7 +124,7 @@ internal sealed class JobFaultTests
             await Wait.UntilAsync(
                 async () =>
                 {
-                    await cluster.AdvanceAsync(TimeSpan.FromSeconds(1));
+                    await cluster.AdvanceAsync(TimeSpan.FromSeconds(5));
                     bool isEmpty = await jobs.GetStatusAsync() is { Waiting: 0, Running: 0 };
                     List<JobInfo> dead = await jobs.AllAsync(JobState.Dead);
                     foreach (JobInfo job in dead)
@@ -202,7 +202,7 @@ internal sealed class JobFaultTests
                     await CancelAsync(name, Ids[^random.Next(1, Math.Min(Ids.Count, 5) + 1)]);
                     break;
                 case 11 or 12 or 13:
-                    await cluster.AdvanceAsync(TimeSpan.FromSeconds(random.Next(1, 12)));
+                    await cluster.AdvanceAsync(TimeSpan.FromSeconds(random.Next(1, 55)));
                     break;
                 case < 19:
                     cluster.Heal();

@@ -25,8 +25,9 @@ internal sealed class JobKeyReuseTests
         using CancellationTokenSource stop = new();
         JobWorkerOptions options = new()
         {
-            LeaseTimeToLive = TimeSpan.FromDays(1),
+            SilenceTimeout = TimeSpan.FromDays(1),
             DoneRetention = TimeSpan.FromMinutes(1),
+            IdRetention = TimeSpan.FromMinutes(2),
             DeadRetention = TimeSpan.FromMinutes(3),
         };
         Task[] runners = [.. Enumerable.Range(0, 2).Select(_ => jobs.RunWorkerAsync(HandleAsync, options, stop.Token))];

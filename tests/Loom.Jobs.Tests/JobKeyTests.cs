@@ -174,7 +174,12 @@ internal sealed class JobKeyTests
     {
         await using RunningQueue queue = new();
         await using ManualWorker worker = queue.Jobs.OpenManualWorker(
-            new() { DoneRetention = TimeSpan.FromMinutes(1), DeadRetention = TimeSpan.FromMinutes(1) }
+            new()
+            {
+                DoneRetention = TimeSpan.FromMinutes(1),
+                DeadRetention = TimeSpan.FromMinutes(1),
+                IdRetention = TimeSpan.FromSeconds(90),
+            }
         );
         static string Large(char letter) => new(letter, 600);
         async Task ReplaceAsync(char letter) => await queue.Jobs.EnqueueAsync(Large(letter), Replacing);

@@ -226,6 +226,77 @@ internal sealed partial class JobKindTests
         }
     }
 
+    [Test]
+    [Needs(Need.Memory)]
+    public async Task A_schedule_goes_on_after_a_rollback_of_its_payload([Values] bool hasMoved)
+    {
+        await using SuiteStore test = new();
+        using RecordedLog log = new(LogLevel.Warning);
+        JobQueue jobs = new(test.Store, "q");
+        using IHost old = await DeployAsync<CreateVm, Creator>(new("old"));
+        using (IHost newer = await DeployNewerAsync())
+        {
+            // Under a test's clock, a worker shows that it lives only from its first claim on.
+            await jobs.TriggerScheduleAsync("s");
+            await test.RunJobsAsync();
+            await test.RunJobsAsync(TimeSpan.FromHours(1));
+            await newer.StopAsync();
+        }
+
+        // This job of the newer version must not hold the schedule up.
+        await jobs.TriggerScheduleAsync("s");
+        await test.RunJobsAsync(TimeSpan.FromHours(2));
+        Assert.That(calls, Is.EqualTo(["new", "new", "create old", "create old"]));
+        Assert.That(log.Lines, Has.One.Contains("enqueues the payload of its own definition"));
+
+        using IHost again = await DeployNewerAsync();
+        await test.RunJobsAsync();
+        await test.RunJobsAsync(TimeSpan.FromHours(1));
+        Assert.That(calls.Skip(4), Is.EqualTo(["new", "new"]));
+        await Task.WhenAll(old.StopAsync(), again.StopAsync());
+
+        Task<IHost> DeployNewerAsync() =>
+            hasMoved
+                ? DeployAsync<DeleteVm, Newer<DeleteVm>>(new("a"))
+                : DeployAsync<SizedVm, Newer<SizedVm>>(new("a", Cores: 4));
+
+        async Task<IHost> DeployAsync<TJob, THandler>(TJob payload)
+            where THandler : class
+        {
+            IHost host = await StartAsync(test, loom =>
+                loom.AddJobHandler<THandler>("q", worker => worker.SilenceTimeout = TimeSpan.FromDays(1))
+                    .AddJobSchedule("q", "s", "@hourly", payload, new() { SkipIfRunning = true })
+                    .Services.AddSingleton<ILoggerFactory>(log)
+            );
+            await host.Services.GetServices<IHostedService>().OfType<JobScheduleService>().Single().Declared;
+            return host;
+        }
+    }
+
+    [Test]
+    [Needs(Need.Memory)]
+    public async Task A_job_whose_payload_has_the_wrong_type_is_parked_with_a_warning(
+        [Values] bool isWorkflow,
+        [Values("7", "[1]", """{"Name":7}""", """{"Name":"a","Cores":4}""")] string json
+    )
+    {
+        await using SuiteStore test = new();
+        using RecordedLog log = new(LogLevel.Warning);
+        using IHost host = await StartAsync(test, loom =>
+            (
+                isWorkflow ? loom.AddJobHandler<Planner>() : loom.AddJobHandler<Creator>()
+            ).Services.AddSingleton<ILoggerFactory>(log)
+        );
+        JobQueue jobs = new(test.Store, "default");
+        await jobs.EnqueueAsync(System.Text.Encoding.UTF8.GetBytes(json), new() { Id = "odd", Kind = "vm.create" });
+
+        await test.RunJobsAsync();
+
+        Assert.That((await jobs.InfoAsync("odd")).State, Is.EqualTo(JobState.Parked));
+        Assert.That(log.Lines, Has.One.Contains("parks the job odd").And.One.Contains("cannot be read whole"));
+        await host.StopAsync();
+    }
+
     private async Task<IHost> StartAsync(SuiteStore test, Action<LoomBuilder> add)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
@@ -247,6 +318,14 @@ internal sealed partial class JobKindTests
 
     [JobKind("vm.delete")]
     private sealed record DeleteVm(string Name);
+
+    [JobKind("vm.create")]
+    private sealed record SizedVm(string Name, int Cores);
+
+    private sealed class Newer<TJob>(ConcurrentQueue<string> calls) : IJobHandler<TJob>
+    {
+        public Task RunAsync(TJob payload, JobContext job, CancellationToken cancellationToken) => Note(calls, "new");
+    }
 
     private class Creator(ConcurrentQueue<string> calls) : IJobHandler<CreateVm>
     {

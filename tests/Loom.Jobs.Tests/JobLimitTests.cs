@@ -116,7 +116,7 @@ internal sealed class JobLimitTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         JobQueue jobs = new(store, "q");
-        await using ManualWorker worker = jobs.OpenManualWorker(new() { LeaseTimeToLive = TimeSpan.FromHours(1) });
+        await using ManualWorker worker = jobs.OpenManualWorker(new() { SilenceTimeout = TimeSpan.FromHours(1) });
         await jobs.EnqueuePlainAsync();
         JobContext first = await worker.NextAsync();
         string id = await jobs.EnqueuePlainAsync();

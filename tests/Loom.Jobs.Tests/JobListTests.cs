@@ -84,6 +84,37 @@ internal sealed class JobListTests
     }
 
     [Test]
+    public async Task A_list_continues_after_any_job_and_reads_little_more_than_it_shows()
+    {
+        await using RunningQueue queue = new();
+        foreach (int[] some in Enumerable.Range(0, 400).Chunk(50))
+        {
+            await queue.Jobs.EnqueueManyAsync(some, i => Plain with { Id = $"{i}", Delay = TimeSpan.FromDays(i % 2) });
+        }
+
+        long keysRead = 0;
+        JobReads reads = new(CountAsync, queue.Jobs.Keys);
+        JobKeys.Family[] folders = queue.Jobs.Keys.FoldersOf(JobState.Waiting);
+        List<string> listed = [];
+        for (ListPosition after = ListPosition.Top; listed.Count < 400; keysRead = 0)
+        {
+            StoredJob[] page = await reads.JobsAsync(folders, new(), after, default).Take(20).ToArrayAsync();
+            Assert.That(keysRead, Is.LessThan(6 * 20));
+            listed.AddRange(page.Select(job => job.Id));
+            after = new(page[^1].ModRevision, page[^1].Key);
+        }
+
+        Assert.That(listed, Is.Unique.And.EqualTo((await queue.Jobs.AllAsync()).Select(job => job.Id)));
+
+        async ValueTask<TransactionResult> CountAsync(Transaction read, CancellationToken token)
+        {
+            TransactionResult result = await queue.Test.Store.TransactAsync(read, null, token);
+            keysRead += result.Results.Cast<RangeResult>().Sum(range => range.KeyValues.Count);
+            return result;
+        }
+    }
+
+    [Test]
     public async Task A_job_must_match_all_that_a_filter_sets()
     {
         await using RunningQueue queue = new();
@@ -179,7 +210,7 @@ internal sealed class JobListTests
         );
 
         doomed.Kill();
-        await test.AdvanceAsync(TimeSpan.FromSeconds(5));
+        await test.AdvanceAsync(TimeSpan.FromSeconds(20));
         Assert.That((await jobs.ListWorkersAsync()).Single().Kinds, Is.EqualTo((string[])["mail", "plain"]));
         await first.DisposeAsync();
         Assert.That(await jobs.ListWorkersAsync(), Is.Empty);

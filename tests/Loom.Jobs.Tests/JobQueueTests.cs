@@ -46,7 +46,9 @@ internal sealed class JobQueueTests
         await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "mail");
         JobOptions once = new() { Id = "order/7", SkipIfExists = true };
-        await using ManualWorker worker = jobs.OpenManualWorker(new() { DoneRetention = TimeSpan.FromMinutes(1) });
+        await using ManualWorker worker = jobs.OpenManualWorker(
+            new() { DoneRetention = TimeSpan.FromMinutes(1), IdRetention = TimeSpan.Zero }
+        );
         await jobs.EnqueuePlainAsync(B("one"), once);
         await jobs.EnqueuePlainAsync(B("two"), once);
         JobContext job = await worker.NextAsync();

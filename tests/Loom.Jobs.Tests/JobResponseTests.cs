@@ -13,7 +13,7 @@ namespace Loom.Jobs.Tests;
 [OnEachStore]
 internal sealed class JobResponseTests
 {
-    private static readonly JobWorkerOptions Patient = new() { LeaseTimeToLive = TimeSpan.FromHours(1) };
+    private static readonly JobWorkerOptions Patient = new() { SilenceTimeout = TimeSpan.FromHours(1) };
 
     [Test]
     [Needs(Need.OwnStore)]

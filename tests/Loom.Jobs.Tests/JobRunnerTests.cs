@@ -55,7 +55,7 @@ internal sealed class JobRunnerTests
 
                 return Task.CompletedTask;
             },
-            new() { LeaseTimeToLive = TimeSpan.FromHours(1) },
+            new() { SilenceTimeout = TimeSpan.FromHours(1) },
             stop.Token
         );
 
@@ -89,7 +89,7 @@ internal sealed class JobRunnerTests
     {
         ILoomStore store = SuiteStore.Open();
         JobQueue jobs = new(store, "q");
-        await using ManualWorker worker = jobs.OpenManualWorker(new() { LeaseTimeToLive = TimeSpan.FromHours(1) });
+        await using ManualWorker worker = jobs.OpenManualWorker(new() { SilenceTimeout = TimeSpan.FromHours(1) });
         string id = await jobs.EnqueuePlainAsync();
         JobContext job = await worker.NextAsync();
         await job.FailAsync(new string('x', 1999) + "\U0001F600", retry: false);

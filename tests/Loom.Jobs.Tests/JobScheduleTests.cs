@@ -28,6 +28,67 @@ internal sealed class JobScheduleTests
     }
 
     [Test]
+    public async Task The_next_time_of_a_schedule_ends_the_backoff_of_the_job_that_holds_it_up([Values] bool inStep)
+    {
+        await using RunningQueue queue = new RunningQueue().Start(configure: options =>
+            options.RetryDelay = TimeSpan.FromHours(1)
+        );
+        DateTimeOffset start = queue.Test.Time.GetUtcNow();
+        List<double> successes = [];
+        queue.Handler = (job, _) =>
+            inStep ? job.RunWorkflowAsync(workflow => workflow.StepAsync("poll", _ => PollAsync())) : PollAsync();
+        await queue.Jobs.ScheduleAsync("s", "* * * * *", new Tick(), new() { SkipIfRunning = true });
+
+        await queue.Test.RunJobsAsync(TimeSpan.FromMinutes(7));
+
+        Assert.That(successes.Distinct(), Is.EqualTo((double[])[5, 6, 7]));
+
+        Task PollAsync()
+        {
+            double minute = (queue.Test.Time.GetUtcNow() - start).TotalMinutes;
+            successes.Add(minute > 4.5 ? minute : throw new IOException("an outage"));
+            return Task.CompletedTask;
+        }
+    }
+
+    [TestCase(false, 5.0)]
+    [TestCase(true, null)]
+    public async Task The_next_time_of_a_schedule_ends_the_backoff_of_a_descendant_unless_it_cleans_up(
+        bool cleansUp,
+        double? firstSuccess
+    )
+    {
+        await using RunningQueue queue = new RunningQueue().Start(configure: options =>
+            options.RetryDelay = TimeSpan.FromHours(1)
+        );
+        DateTimeOffset start = queue.Test.Time.GetUtcNow();
+        double? success = null;
+        queue.Handler = (job, _) =>
+            job.RunWorkflowAsync(workflow =>
+                job.Info.Id.Split(JobKeys.ChildSeparator).Length switch
+                {
+                    1 when cleansUp => workflow.CleanUpAsync("refund", () =>
+                        workflow.CallChildAsync("child", new Tick())
+                    ),
+                    1 or 2 => workflow.CallChildAsync("child", new Tick()),
+                    _ => workflow.StepAsync("poll", _ => PollAsync()),
+                }
+            );
+        await queue.Jobs.ScheduleAsync("s", "* * * * *", new Tick(), new() { SkipIfRunning = true });
+
+        await queue.Test.RunJobsAsync(TimeSpan.FromMinutes(6));
+
+        Assert.That(success, Is.EqualTo(firstSuccess));
+
+        Task PollAsync()
+        {
+            double minute = (queue.Test.Time.GetUtcNow() - start).TotalMinutes;
+            success ??= minute > 4.5 ? minute : throw new IOException("an outage");
+            return Task.CompletedTask;
+        }
+    }
+
+    [Test]
     public async Task A_next_time_that_lies_too_far_ahead_is_pulled_back_and_a_right_one_stays()
     {
         await using RunningQueue queue = new RunningQueue().Start(2);
@@ -51,6 +112,50 @@ internal sealed class JobScheduleTests
         Assert.That(await NextAfterAsync(TimeSpan.FromSeconds(10)), Is.EqualTo([hourly.NextRunAt, yearly.NextRunAt]));
         await queue.Test.RunJobsAsync(TimeSpan.FromHours(1));
         Assert.That(queue.Begun, Is.EqualTo(["s@2000-01-01T01:00:00Z"]));
+    }
+
+    [Test]
+    public async Task A_schedule_that_is_removed_and_added_again_still_skips_for_its_last_job([Values] bool isExtraJob)
+    {
+        await using RunningQueue queue = new RunningQueue().Start();
+        queue.Handler = (job, token) => job.PostponeAsync(TimeSpan.FromDays(1), token);
+        JobScheduleOptions skips = new() { SkipIfRunning = true };
+        await queue.Jobs.EnqueueAsync(new Tick(), new() { Id = "s@example.com", Delay = TimeSpan.FromDays(1) });
+        await queue.Jobs.ScheduleAsync("s", "@hourly", new Tick(), skips);
+        if (isExtraJob)
+        {
+            await queue.Jobs.TriggerScheduleAsync("s");
+        }
+
+        await queue.Test.RunJobsAsync(TimeSpan.FromHours(1));
+        await queue.Jobs.UnscheduleAsync("s");
+        JobSchedule again = await queue.Jobs.ScheduleAsync("s", "@hourly", new Tick(), skips);
+        await queue.Test.RunJobsAsync(TimeSpan.FromHours(2));
+        Assert.That(queue.Begun.Distinct(), Is.EqualTo([again.LastJobId]));
+
+        await queue.Jobs.CancelAsync(again.LastJobId!);
+        await queue.Test.RunJobsAsync(TimeSpan.FromHours(1));
+        Assert.That(queue.Begun[^1], Is.EqualTo("s@2000-01-01T04:00:00Z"));
+    }
+
+    [Test]
+    public async Task Each_trigger_enqueues_one_job_and_keeps_the_next_time()
+    {
+        await using RunningQueue queue = new();
+        JobSchedule before = await queue.Jobs.ScheduleAsync("s", "@daily", new Tick());
+        string?[] ids = [await queue.Jobs.TriggerScheduleAsync("s"), await queue.Jobs.TriggerScheduleAsync("s")];
+        Assert.That(await queue.Jobs.TriggerScheduleAsync("unknown"), Is.Null);
+        Assert.That((await queue.Jobs.ListSchedulesAsync())[0].NextRunAt, Is.EqualTo(before.NextRunAt));
+
+        await queue.Jobs.ScheduleAsync("s", "@daily", new Tick(), new() { SkipIfRunning = true });
+        Assert.That(
+            () => queue.Jobs.TriggerScheduleAsync("s"),
+            ErrorCode.IsThrown(LoomErrorCode.JobAlreadyExists).And.Message.Contain(ids[1]!)
+        );
+
+        await queue.Start().Test.RunJobsAsync();
+        Assert.That(queue.Begun, Is.Unique.And.EquivalentTo(ids));
+        Assert.That(await queue.Jobs.TriggerScheduleAsync("s"), Is.Not.Null);
     }
 
     [Test]

@@ -12,7 +12,7 @@ namespace Loom.Jobs.Tests;
 [OnEachStore]
 internal sealed class JobSurvivalTests
 {
-    private static readonly TimeSpan LeaseEnds = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan LeaseEnds = TimeSpan.FromSeconds(20);
 
     [Test]
     public async Task A_job_replaces_a_dead_or_cancelled_one_and_inherits_nothing(
@@ -80,7 +80,10 @@ internal sealed class JobSurvivalTests
     /// <summary>A client library wraps the cancellation; another service has stopped first; the handler never ends.</summary>
     [Test]
     [Needs(Need.Memory)]
-    public async Task No_attempt_counts_once_the_host_stops([Values("wraps", "fails early", "hangs")] string way)
+    public async Task No_attempt_counts_once_the_host_stops_unless_it_is_the_only_one(
+        [Values("wraps", "fails early", "hangs")] string way,
+        [Values(1, 2)] int attempts
+    )
     {
         await using SuiteStore test = new();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
@@ -93,7 +96,7 @@ internal sealed class JobSurvivalTests
         using IHost host = builder.Build();
         await host.StartAsync();
         JobQueue jobs = new(test.Store, "q");
-        await jobs.EnqueueAsync(new Tick(), new() { Id = way, MaxAttempts = 1 });
+        await jobs.EnqueueAsync(new Tick(), new() { Id = way, MaxAttempts = attempts });
         await began.Task.WaitAsync(Limit);
 
         if (way == "fails early")
@@ -108,7 +111,10 @@ internal sealed class JobSurvivalTests
         using CancellationTokenSource shutdown = new(way == "hangs" ? TimeSpan.FromMilliseconds(200) : Limit);
         await host.StopAsync(shutdown.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         JobInfo job = await jobs.InfoAsync(way);
-        Assert.That((job.State, job.Attempts), Is.EqualTo((JobState.Waiting, 0)));
+        Assert.That(
+            (job.State, job.Attempts),
+            Is.EqualTo(attempts == 1 ? (JobState.Parked, 1) : (JobState.Waiting, 0))
+        );
     }
 
     /// <summary>A supervisor starts a new process after each death. Neighbours end only in a process without the killer.</summary>
@@ -183,50 +189,6 @@ internal sealed class JobSurvivalTests
 
         Assert.That(victims, Is.EqualTo(new[] { 6, 6, 1, 1 }));
         Assert.That(await jobs.IdsAsync(JobState.Dead), Is.EqualTo(new[] { "killer" }));
-    }
-
-    /// <summary>The worker has a job that never ends, so it never becomes idle.</summary>
-    [Test]
-    [Needs(Need.Memory)]
-    public async Task A_job_that_must_run_alone_holds_the_others_back_for_a_minute_only()
-    {
-        await using SuiteStore test = new();
-        JobQueue jobs = new(test.Store, "q");
-        await jobs.EnqueuePlainAsync(new() { Id = "suspect" });
-        for (int death = 0; death < 2; death++)
-        {
-            SuiteProcess victim = test.StartProcess();
-            await using ManualWorker doomed = new JobQueue(victim.Store, "q").OpenManualWorker();
-            await doomed.NextAsync();
-            victim.Kill();
-            await test.AdvanceAsync(LeaseEnds);
-        }
-
-        using CancellationTokenSource stop = new();
-        TaskCompletionSource released = new();
-        await jobs.EnqueuePlainAsync(new() { Id = "long" });
-        Task running = jobs.RunWorkerAsync(
-            (job, _) => job.Id == "long" ? released.Task : Task.CompletedTask,
-            null,
-            stop.Token
-        );
-        await jobs.UntilAsync("long", JobState.Running);
-        await Wait.UntilAsync(
-            async () => (await jobs.InfoAsync("suspect")) is { DueAt: not null } or { Takeovers: 2 },
-            "a takeover"
-        );
-        await test.AdvanceAsync(TimeSpan.FromSeconds(31));
-        await jobs.EnqueuePlainAsync(new() { Id = "short" });
-        await Task.Delay(50);
-        Assert.That((await jobs.InfoAsync("short")).Attempts, Is.Zero, "the worker tries to become idle");
-
-        await test.AdvanceAsync(TimeSpan.FromMinutes(1));
-        await jobs.UntilAsync("short", JobState.Done);
-        Assert.That((await jobs.InfoAsync("suspect")).Attempts, Is.Zero);
-        released.SetResult();
-        await jobs.UntilAsync("suspect", JobState.Done);
-        await stop.CancelAsync();
-        await running.WaitAsync(Limit);
     }
 
     internal sealed class Stubborn(IHostApplicationLifetime host, TaskCompletionSource began) : IJobHandler<Tick>

@@ -6,12 +6,12 @@ using static Loom.TestSupport.JobTesting;
 
 namespace Loom.Jobs.Tests;
 
-/// <summary>J4: only a job that may have ended its process runs alone.</summary>
+/// <summary>J4: only a job that may have ended its process is a suspect.</summary>
 [OnEachStore]
 [Needs(Need.Memory)]
 internal sealed class JobSuspicionTests
 {
-    private static readonly TimeSpan Outage = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Outage = TimeSpan.FromSeconds(30);
 
     [Test]
     [Category(Tier.Slow)]
@@ -33,7 +33,7 @@ internal sealed class JobSuspicionTests
             ),
         ];
         JobQueue jobs = new(cluster["east"], "q");
-        await jobs.EnqueueManyAsync(Enumerable.Range(0, Count), _ => Plain with { MaxAttempts = 1 });
+        await jobs.EnqueueManyAsync(Enumerable.Range(0, Count), _ => Plain);
         Task UntilRunningAsync(int count) =>
             Wait.UntilAsync(() => Volatile.Read(ref running) == count, () => $"{running} handlers run, not {count}");
 
@@ -100,7 +100,7 @@ internal sealed class JobSuspicionTests
             await Wait.UntilAsync(async () => (await lost.Held.Worker.Lease.ForClaimAsync(default)).Lease.Lives);
         }
 
-        Assert.That((job.Info.Takeovers, job.Held.Record.RunsAlone), Is.EqualTo((3, false)));
+        Assert.That((job.Info.Takeovers, job.Held.Record.IsSuspect), Is.EqualTo((3, false)));
     }
 
     [Test]
@@ -112,10 +112,10 @@ internal sealed class JobSuspicionTests
         for (int day = 0; day < 365; day++)
         {
             await using ManualWorker doomed = queue.Jobs.OpenManualWorker(
-                new() { LeaseTimeToLive = TimeSpan.FromDays(9) }
+                new() { SilenceTimeout = TimeSpan.FromDays(9) }
             );
             JobContext job = await doomed.NextAsync();
-            Assert.That((job.GetProgress<int>(), job.Held.Record.RunsAlone), Is.EqualTo((day, false)));
+            Assert.That((job.GetProgress<int>(), job.Held.Record.IsSuspect), Is.EqualTo((day, false)));
             await job.HeartbeatAsync(day + 1);
             await queue.Test.AdvanceAsync(TimeSpan.FromDays(1));
         }
@@ -131,7 +131,7 @@ internal sealed class JobSuspicionTests
         while (true)
         {
             await using ManualWorker doomed = queue.Jobs.OpenManualWorker(
-                new() { LeaseTimeToLive = TimeSpan.FromDays(9) }
+                new() { SilenceTimeout = TimeSpan.FromDays(9) }
             );
             await Wait.UntilAsync(async () => (await queue.Jobs.InfoAsync("j")).State != JobState.Running);
             JobInfo waiting = await queue.Jobs.InfoAsync("j");
@@ -149,32 +149,57 @@ internal sealed class JobSuspicionTests
     }
 
     [Test]
-    public async Task The_progress_of_a_suspect_lets_other_jobs_run_beside_it()
+    public async Task Suspects_run_apart_from_each_other_and_beside_other_jobs()
+    {
+        await using RunningQueue queue = new();
+        string[] suspects = [.. Enumerable.Range(0, 16).Select(i => $"long {i:00}")];
+        await queue.Jobs.EnqueueManyAsync(suspects, id => Plain with { Id = id });
+        await CrashAsync(queue, suspects.Length);
+        await CrashAsync(queue, suspects.Length);
+        using SemaphoreSlim ends = new(0);
+        queue.Handler = (job, token) => suspects.Contains(job.Id) ? ends.WaitAsync(token) : Task.CompletedTask;
+        await queue.Start().Test.AdvanceAsync(TimeSpan.FromSeconds(30));
+        await queue.Jobs.UntilAsync(suspects[0], JobState.Running);
+
+        await queue.Jobs.EnqueueManyAsync(Enumerable.Range(0, 30), i => Plain with { Id = $"mail {i}" });
+        await Wait.UntilAsync(
+            async () => (await queue.Jobs.IdsAsync(JobState.Done)).Length == 30,
+            "all mails are sent"
+        );
+        Assert.That(queue.Begun.Intersect(suspects), Has.Exactly(1).Items);
+        ends.Release(suspects.Length);
+        await queue.Test.RunJobsAsync();
+
+        Assert.That(await queue.Jobs.IdsAsync(JobState.Done), Has.Length.EqualTo(46));
+    }
+
+    [TestCase(5, JobState.Waiting)]
+    [TestCase(10, JobState.Dead)]
+    public async Task A_suspect_that_dies_beside_ever_new_jobs_gets_ten_tries(int deaths, JobState expected)
     {
         await using RunningQueue queue = new();
         await queue.Jobs.EnqueuePlainAsync(new() { Id = "suspect" });
-        for (int death = 0; death < 2; death++)
+        for (int death = 1; death <= deaths; death++)
         {
-            await using ManualWorker doomed = queue.Jobs.OpenManualWorker();
-            await doomed.NextAsync();
+            string neighbour = await queue.Jobs.EnqueuePlainAsync();
+            await CrashAsync(queue, jobs: 2);
+            await using ManualWorker next = queue.Jobs.OpenManualWorker();
+            await Wait.UntilAsync(async () => (await queue.Jobs.IdsAsync(JobState.Running)).Length == 0, "takeovers");
+            await queue.Jobs.CancelAsync(neighbour);
+            await queue.Test.AdvanceAsync(TimeSpan.FromHours(2));
         }
 
-        TaskCompletionSource<JobContext> suspect = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        queue.Handler = (job, token) =>
-            job.Id == "suspect" && suspect.TrySetResult(job) ? Task.Delay(Timeout.Infinite, token) : Task.CompletedTask;
-        await queue.Start().Test.AdvanceAsync(TimeSpan.FromSeconds(30));
-        JobContext alone = await suspect.Task.WaitAsync(Limit);
-        await queue.Jobs.EnqueuePlainAsync(new() { Id = "other" });
-        await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(1));
+        JobInfo suspect = await queue.Jobs.InfoAsync("suspect");
+        Assert.That((suspect.State, suspect.Takeovers), Is.EqualTo((expected, deaths)));
+    }
 
-        await alone.HeartbeatAsync(1, t => t.Put("half", 1));
-        Revision progressed = queue.Test.Store.Local().Get("half")!.ModRevision;
-        await queue.Jobs.UntilAsync("other", JobState.Done);
-        Assert.That(
-            queue.Test.Store.Local().Range(new(queue.Jobs.Keys.Ready.All) { Revision = progressed }).TotalCount,
-            Is.EqualTo(1),
-            "the other job has waited until then"
-        );
-        Assert.That((await queue.Jobs.InfoAsync("suspect")).State, Is.EqualTo(JobState.Running));
+    /// <summary>Lets a worker claim so many jobs, and die with them.</summary>
+    private static async Task CrashAsync(RunningQueue queue, int jobs)
+    {
+        await using ManualWorker doomed = queue.Jobs.OpenManualWorker();
+        for (int i = 0; i < jobs; i++)
+        {
+            await doomed.NextAsync();
+        }
     }
 }

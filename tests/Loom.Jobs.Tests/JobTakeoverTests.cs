@@ -11,7 +11,7 @@ namespace Loom.Jobs.Tests;
 [OnEachStore]
 internal sealed class JobTakeoverTests
 {
-    private static readonly TimeSpan Promised = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Promised = TimeSpan.FromSeconds(20);
 
     [Test]
     [Needs(Need.Memory)]
@@ -49,17 +49,19 @@ internal sealed class JobTakeoverTests
         JobContext job = await next.NextAsync();
         Assert.That((S(job.Progress), job.Info.Attempts, job.Info.Takeovers), Is.EqualTo(("step 2", 1, 1)));
         Assert.That(job.FencingToken, Is.GreaterThan(stale.FencingToken));
-        Revision before = test.Store.Local().Status.Revision;
+        await sleeper.ResumeAsync();
+        JobInfo before = await jobs.InfoAsync(job.Id);
         Assert.That(async () => await stale.HeartbeatAsync(B("step 3")), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await stale.Fenced.PutAsync(B("x"), default), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await stale.FailAsync("no"), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await stale.CompleteAsync(), Throws.TypeOf<FenceLostException>());
         await stale.Held.DisposeAsync();
-        Assert.That(test.Store.Local().Status.Revision, Is.EqualTo(before));
+        JobDetails after = (await jobs.GetAsync(job.Id))!;
+        Assert.That((after.Info.State, after.Info.Takeovers), Is.EqualTo((before.State, before.Takeovers)));
+        Assert.That((S(after.Progress), test.Store.Local().Get(B("x"))), Is.EqualTo(("step 2", (KeyValue?)null)));
 
         await job.CompleteAsync();
         await next.DisposeAsync();
-        await sleeper.ResumeAsync();
         await old.NothingIsDueAsync(jobs);
     }
 
@@ -69,7 +71,7 @@ internal sealed class JobTakeoverTests
     {
         await using SuiteStore test = new();
         JobQueue jobs = new(test.Store, "q");
-        string id = await jobs.EnqueuePlainAsync(new() { MaxAttempts = 1 });
+        string id = await jobs.EnqueuePlainAsync(new() { MaxAttempts = 2 });
         for (int i = 0; i < 4; i++)
         {
             SuiteProcess victim = test.StartProcess();
@@ -130,12 +132,12 @@ internal sealed class JobTakeoverTests
         );
         foreach (string key in (string[])["returns", "throws", "times out", "ignores", "waits"])
         {
-            await jobs.EnqueuePlainAsync(new() { Id = key, MaxAttempts = 1 });
+            await jobs.EnqueuePlainAsync(new() { Id = key, MaxAttempts = key == "waits" ? 2 : 1 });
         }
 
         await jobs.UntilAsync("returns", JobState.Done);
         await jobs.UntilAsync("throws", JobState.Dead);
-        await jobs.UntilAsync("times out", JobState.Dead);
+        await jobs.UntilAsync("times out", JobState.Parked);
         await jobs.UntilAsync("ignores", JobState.Dead);
         await jobs.UntilAsync("waits", JobState.Running);
         await stop.CancelAsync();
@@ -168,7 +170,7 @@ internal sealed class JobTakeoverTests
     [Test]
     [Category(Tier.Slow)]
     [Needs(Need.OwnStore)]
-    public async Task The_jobs_of_a_dead_datacenter_go_on_elsewhere_within_5_s_and_each_is_finished_once(
+    public async Task The_jobs_of_a_dead_datacenter_go_on_elsewhere_within_20_s_and_each_is_finished_once(
         [Values] bool itLeads
     )
     {

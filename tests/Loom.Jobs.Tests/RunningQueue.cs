@@ -29,7 +29,7 @@ internal sealed class RunningQueue : IAsyncDisposable
     /// <summary>A long lease, so that a day of the clock needs few renewals.</summary>
     public RunningQueue Start(int runners = 1, Action<JobWorkerOptions>? configure = null)
     {
-        JobWorkerOptions options = new() { LeaseTimeToLive = TimeSpan.FromDays(1), DrainTimeout = TimeSpan.Zero };
+        JobWorkerOptions options = new() { SilenceTimeout = TimeSpan.FromDays(1), DrainTimeout = TimeSpan.Zero };
         configure?.Invoke(options);
         for (int i = 0; i < runners; i++)
         {

@@ -102,8 +102,8 @@ public sealed class SignalAppendTests
         await SendSlowlyAsync(queue, 1, () => SendAsync(queue, "call", 1, "1"));
         await queue.Test.Store.CommitAsync(t =>
         {
-            t.Signal(queue.Jobs, Id, new Purchase(2), "2");
-            t.Signal(queue.Jobs, Id, new Purchase(2), "2");
+            t.Signal(queue.Jobs, Id, new Purchase(2), new() { DeduplicationId = "2" });
+            t.Signal(queue.Jobs, Id, new Purchase(2), new() { DeduplicationId = "2" });
         });
 
         Assert.That(queue.Keys, Has.Exactly(3).Contains("/signals/"));
@@ -160,7 +160,7 @@ public sealed class SignalAppendTests
     }
 
     [Test]
-    public async Task A_retry_after_an_undo_reads_the_signals_again([Values(1, 900_000)] int length)
+    public async Task A_restart_reads_the_signals_again([Values(1, 900_000)] int length)
     {
         await using StepQueue queue = new();
         queue.Broken.Add("send ab");
@@ -181,7 +181,7 @@ public sealed class SignalAppendTests
         queue.Start();
         await queue.RunAsync();
         queue.Broken.Clear();
-        await queue.Jobs.RetryAsync(Id);
+        await queue.Jobs.RestartAsync(Id, repeatsSteps: true);
         await queue.RunAsync();
 
         Assert.That(queue.Notes, Is.EqualTo("open, undo open, open, send ab, open, send cd, open"));
@@ -202,9 +202,23 @@ public sealed class SignalAppendTests
     private static Task SendAsync(StepQueue queue, string how, int amount, string? signalId = null) =>
         how switch
         {
-            "call" => queue.Jobs.SignalAsync(Id, new Purchase(amount), signalId),
-            "start" => queue.Jobs.SignalOrEnqueueAsync("", Of("main") with { Id = Id }, new Purchase(amount), signalId),
-            _ => queue.Test.Store.CommitAsync(t => t.Signal(queue.Jobs, Id, new Purchase(amount), signalId)),
+            "call" => queue.Jobs.SignalAsync(
+                Id,
+                new Purchase(amount),
+                new SignalOptions { DeduplicationId = signalId }
+            ),
+            "start" => queue.Jobs.SignalOrEnqueueAsync(
+                "",
+                Of("main") with
+                {
+                    Id = Id,
+                },
+                new Purchase(amount),
+                new SignalOptions { DeduplicationId = signalId }
+            ),
+            _ => queue.Test.Store.CommitAsync(t =>
+                t.Signal(queue.Jobs, Id, new Purchase(amount), new SignalOptions { DeduplicationId = signalId })
+            ),
         };
 
     /// <summary>Prepares a signal in a transaction, and commits it after other work. Returns the transaction's runs.</summary>
@@ -216,7 +230,7 @@ public sealed class SignalAppendTests
         Task commit = queue.Test.Store.CommitAsync(async t =>
         {
             runs++;
-            t.Signal(queue.Jobs, Id, new Purchase(amount), $"{amount}");
+            t.Signal(queue.Jobs, Id, new Purchase(amount), new() { DeduplicationId = $"{amount}" });
 
             // A read waits until the writes before it are prepared.
             await t.GetAsync("other"u8.ToArray());

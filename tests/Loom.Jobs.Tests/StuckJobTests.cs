@@ -128,6 +128,116 @@ public sealed class StuckJobTests
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Cancelled, "refund")));
     }
 
+    [Test]
+    public async Task The_deadline_of_a_child_fires_without_a_worker([Values] bool isPaused, [Values] bool hasRun)
+    {
+        await using StepQueue queue = new();
+        DateTimeOffset deadline = queue.Test.Time.GetUtcNow().AddHours(1);
+        queue["main"] = async job =>
+        {
+            await queue.Step(job, "charge");
+            await job.CallChildAsync("c", 1, Of("child") with { Deadline = deadline }, "other");
+        };
+        queue.Plain("child", (_, ct) => Task.WhenAll(queue.Note("child"), Task.Delay(Timeout.Infinite, ct)));
+        await queue.BeginAsync();
+        if (hasRun)
+        {
+            Worker last = queue.Start(options => options.DrainTimeout = FromMilliseconds(1), "other");
+            await Wait.UntilAsync(() => queue.Notes == "charge, child", "the child runs");
+            last.Kill();
+            await last.StopAsync();
+        }
+
+        await (isPaused ? queue.Test.Store.Jobs("other").PauseAsync() : Task.CompletedTask);
+        Assert.That((await queue.RunAsync(FromMinutes(59))).State, Is.EqualTo(JobState.Waiting));
+
+        JobInfo info = await queue.RunAsync(FromSeconds(70));
+
+        Assert.That(info.State, Is.EqualTo(JobState.Dead));
+        Assert.That(info.Error, Does.Contain("passed its deadline"));
+        Assert.That(queue.Notes, Does.EndWith("undo charge"));
+    }
+
+    [Test]
+    public async Task The_deadline_undoes_nothing_if_a_child_that_runs_at_most_once_died_with_the_last_worker()
+    {
+        await using StepQueue queue = new();
+        JobOptions once = Of("child") with { MaxAttempts = 1, Deadline = queue.Test.Time.GetUtcNow().AddHours(1) };
+        queue["main"] = async job =>
+        {
+            await queue.Step(job, "seat");
+            await job.CallChildAsync("c", 1, once, "other");
+        };
+        queue.Plain("child", (_, ct) => Task.WhenAll(queue.Note("charge"), Task.Delay(Timeout.Infinite, ct)));
+        await queue.BeginAsync();
+        Worker last = queue.Start(options => options.DrainTimeout = FromMilliseconds(1), "other");
+        await Wait.UntilAsync(() => queue.Notes == "seat, charge", "the child runs");
+        last.Kill();
+        await last.StopAsync();
+
+        await queue.ExpectAsync(JobState.Waiting, "seat, charge", FromHours(3));
+
+        JobDetails? child = await queue.Test.Store.Jobs("other").GetAsync(Id + JobKeys.ChildSeparator + "c");
+        Assert.That(child!.Info.IsOutcomeUnknown, Is.True);
+    }
+
+    [Test]
+    public async Task A_child_with_steps_that_passes_its_deadline_without_a_worker_awaits_its_undo()
+    {
+        await using StepQueue queue = new();
+        DateTimeOffset deadline = queue.Test.Time.GetUtcNow().AddHours(1);
+        queue["main"] = job => job.CallChildAsync("c", 1, Of("child") with { Deadline = deadline }, "other");
+        queue["child"] = async job =>
+        {
+            await queue.Step(job, "book");
+            await job.DelayAsync("rest", FromDays(1));
+        };
+        Worker last = queue.Start(queue: "other");
+        await queue.BeginAsync();
+        await last.StopAsync();
+
+        JobInfo info = await queue.RunAsync(FromMinutes(75));
+
+        Assert.That((info.State, queue.Notes), Is.EqualTo((JobState.Dead, "book")));
+        Assert.That(info.Error, Does.Contain("The queue other has no worker"));
+        Assert.That(queue.Keys, Has.One.Contains("/awaits-undo/"));
+    }
+
+    [Test]
+    public async Task Callers_learn_of_a_deadline_in_a_queue_without_a_worker_and_the_next_worker_calls_its_hook()
+    {
+        await using StepQueue queue = new();
+        await queue.EnqueueAsync(new() { Deadline = queue.Test.Time.GetUtcNow().AddHours(1) });
+        Task<JobDetails> ended = queue.EndAsync();
+        Assert.That((await queue.RunAsync(FromHours(1))).State, Is.EqualTo(JobState.Waiting));
+
+        JobInfo info = await queue.RunAsync(FromSeconds(10));
+
+        // The caller may set its timer just after the clock has moved.
+        await Wait.UntilAsync(async () =>
+        {
+            await queue.RunAsync(FromMinutes(10));
+            return ended.IsCompleted;
+        });
+        Assert.That((info.State, (await ended).Info.State), Is.EqualTo((JobState.Dead, JobState.Dead)));
+        Assert.That(info.Error, Does.Contain("passed its deadline"));
+        queue.Start(options => options.OnDead = (job, _) => queue.Note("dead " + job.Id));
+        await Wait.UntilAsync(() => queue.Notes == "dead j", "the hook has run");
+    }
+
+    [Test]
+    public async Task A_job_that_only_callers_have_seen_as_dead_can_be_retried([Values] bool restarts)
+    {
+        await using StepQueue queue = new();
+        await queue.EnqueueAsync(new() { Deadline = queue.Test.Time.GetUtcNow().AddHours(1) });
+        Assert.That((await queue.RunAsync(FromHours(2))).State, Is.EqualTo(JobState.Dead));
+
+        await (restarts ? queue.Jobs.RestartAsync(Id) : queue.Jobs.RetryAsync(Id));
+        queue.Start();
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+    }
+
     private static async Task CallAsync(StepQueue queue, WorkflowContext job)
     {
         await queue.Step(job, "charge");

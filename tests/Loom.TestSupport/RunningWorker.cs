@@ -19,7 +19,7 @@ internal sealed class RunningWorker : IAsyncDisposable
         options ??= new()
         {
             Name = "w1",
-            LeaseTimeToLive = Day,
+            SilenceTimeout = Day,
             RetryPolicy = (_, _) => Day,
         };
         running = queue.RunWorkerAsync(handler, options, stop.Token);

@@ -48,6 +48,14 @@ internal sealed class ChildProcess : WatchedProcess
         }
     }
 
+    /// <summary>The bytes of the page cache that the process has changed so far. The disk may get fewer.</summary>
+    public long DirtiedBytes() =>
+        Number(
+            File.ReadLines($"/proc/{Id}/io").First(line => line.StartsWith("write_bytes:", StringComparison.Ordinal))[
+                "write_bytes:".Length..
+            ]
+        );
+
     public long ResidentBytes() => MemoryOf(Id).Resident;
 
     /// <summary>In bytes. The private part leaves out the pages of files, which processes share and the kernel can drop.</summary>

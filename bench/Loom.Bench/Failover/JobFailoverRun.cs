@@ -24,7 +24,7 @@ internal static class JobFailoverRun
         Option<string> silences = new("--silence")
         {
             Description = "Values of SilenceTimeout in ms, whose workers run side by side. 0 is the default",
-            DefaultValueFactory = _ => "0",
+            DefaultValueFactory = _ => "0,1000",
         };
         Command command = new("job-failover", "how soon the jobs of a dead datacenter run elsewhere; needs root")
         {

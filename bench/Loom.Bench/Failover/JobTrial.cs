@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Loom.Bench.Cluster;
+using Loom.Jobs;
 using Loom.TestSupport;
 
 namespace Loom.Bench.Failover;
@@ -16,7 +17,9 @@ internal sealed record JobOutcome(LabQueue Queue, double? Takeover, int Taken, b
 /// <summary>A new cluster of <see cref="WorkerNode"/>s in which each member, observer and client holds a job, and one fault.</summary>
 internal sealed class JobTrial(Scenario scenario, LabProcesses cluster, int leader, int[] silences)
 {
-    private static readonly TimeSpan Observed = TimeSpan.FromSeconds(7);
+    private readonly TimeSpan longestSilence = silences.Max(one =>
+        one == 0 ? new JobWorkerOptions().SilenceTimeout : TimeSpan.FromMilliseconds(one)
+    );
 
     private readonly int struck = scenario.StrikesLeader ? leader : (leader + 1 + Random.Shared.Next(2)) % 3;
 
@@ -26,11 +29,11 @@ internal sealed class JobTrial(Scenario scenario, LabProcesses cluster, int lead
         await StartAsync(token);
 
         // The failure detectors must learn the links, and the fault must meet the heartbeats at any phase.
-        await Task.Delay(3000 + Random.Shared.Next(500), token);
+        await Task.Delay(TimeSpan.FromSeconds(3) + (longestSilence / 10 * Random.Shared.NextDouble()), token);
         using CancellationTokenSource over = CancellationTokenSource.CreateLinkedTokenSource(token);
         long struckAt = Stopwatch.GetTimestamp();
         Task striking = scenario.Strike(cluster, struck, over.Token);
-        await Task.Delay(scenario.Lasts ?? Observed, token);
+        await Task.Delay(scenario.Lasts ?? longestSilence + TimeSpan.FromSeconds(6), token);
         await over.CancelAsync();
         await striking.ContinueWith(done => done.Exception?.Handle(_ => false), TaskScheduler.Default);
 

@@ -137,10 +137,12 @@ internal sealed class WorkerNode(int site, Dictionary<string, ILoomStore> stores
     private async Task WorkAsync(LabQueue queue)
     {
         JobQueue jobs = new(stores[queue.Store], $"{queue.Store}-{queue.Home}-{queue.Silence}");
-        JobWorkerOptions options = new()
+        JobWorkerOptions options = new();
+        if (queue.Silence > 0)
         {
-            SilenceTimeout = queue.Silence == 0 ? null : TimeSpan.FromMilliseconds(queue.Silence),
-        };
+            options.SilenceTimeout = TimeSpan.FromMilliseconds(queue.Silence);
+        }
+
         workers.Add(jobs.RunWorkerAsync((job, token) => HandleAsync(queue, job, token), options));
         if (queue.Home == site)
         {

@@ -70,9 +70,7 @@ internal static class JobsReport
             "",
             "## Takeover",
             "",
-            Invariant(
-                $"One member holds {options.Held:N0} jobs with progress. All options are the defaults: it may be silent for {new JobWorkerOptions().EffectiveSilenceTimeout?.TotalSeconds} s."
-            ),
+            Invariant($"One member holds {options.Held:N0} jobs with progress. Its `SilenceTimeout` is 1 s."),
             "It gets kill -9. The workers of the two others complete each job with a result key.",
             "",
             "| killed | first job completed, s | all completed, s | lost | finished twice | progress not seen | still open |",

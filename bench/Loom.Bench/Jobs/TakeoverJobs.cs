@@ -26,7 +26,7 @@ internal sealed class TakeoverJobs(ILoomReplica store)
                 Interlocked.Increment(ref saved);
                 await Task.Delay(Timeout.Infinite, token);
             },
-            new() { MaxConcurrency = count }
+            new() { MaxConcurrency = count, SilenceTimeout = TimeSpan.FromSeconds(1) }
         );
         await JobLoad.UntilAsync(
             "the progress of all jobs",

@@ -28,6 +28,10 @@ internal static class CancelCatches
     public static bool IsCatchAll(ITypeSymbol? type) =>
         NameOf(type) is "System.Object" or "System.Exception" or "System.SystemException";
 
+    /// <summary>Returns whether a block also runs for a bug in the workflow, such as a null reference.</summary>
+    public static bool GetsBugs(IOperation block) =>
+        block is ICatchClauseOperation { Filter: null } clause && IsCatchAll(clause.ExceptionType);
+
     public static bool IsCancel(ITypeSymbol? type) =>
         NameOf(type) is "System.OperationCanceledException" or "Loom.Jobs.JobCanceledException";
 

@@ -7,11 +7,24 @@ using static Loom.Analyzers.Code.WorkflowApi;
 namespace Loom.Analyzers.Checks;
 
 /// <summary>
-/// Finds the catch blocks of a workflow that swallow the cancel of its job, or that never run because they expect the
-/// step's own exception.
+/// Finds the catch blocks of a workflow that swallow the cancel of its job, that take steps after a bug, or that never
+/// run because they expect the step's own exception.
 /// </summary>
 internal sealed class CatchRules(WorkflowCode code)
 {
+    /// <summary>
+    /// The exceptions with which a job fails or is cancelled. Any other one is a bug, which parks the job.
+    /// </summary>
+    public const string FailureOrCancel = "JobFailedException or JobCanceledException";
+
+    public const string BugAdvice =
+        "a bug in the workflow, so its steps could refund an order that has shipped. Write catch (Exception e) when (e is "
+        + FailureOrCancel
+        + "), so that a bug only parks the job.";
+
+    private const string CancelAdvice =
+        "the cancel of the job, and then goes on. Catch StepFailedException, or end the block with throw.";
+
     public IEnumerable<Diagnostic> Check(IOperation operation)
     {
         if (
@@ -32,18 +45,39 @@ internal sealed class CatchRules(WorkflowCode code)
 
         if (SwallowsCancel(clause))
         {
-            yield return Rules.SwallowedCancel.At(clause);
+            yield return Rules.SwallowedCancel.At(clause, CancelAdvice);
         }
-        else if (!IsThrownByJob(clause.ExceptionType) && !code.Reach(attempt.Body).Any(MayThrowItself))
+        else if (TakesStepsAfterBug(clause))
+        {
+            yield return Rules.SwallowedCancel.At(clause, BugAdvice);
+        }
+        else if (
+            ExpectsTimeout(clause, attempt)
+            || (!IsThrownByJob(clause.ExceptionType) && !code.Reach(attempt.Body).Any(MayThrowItself))
+        )
         {
             yield return Rules.WrongCatch.At(clause, CatchFor(clause.ExceptionType.Name));
         }
     }
 
+    // HttpClient and a CancellationTokenSource report their timeouts as cancels, so such a block may be meant for either.
     private static string CatchFor(string exception) =>
-        exception == nameof(TaskCanceledException)
-            ? "catch (JobCanceledException)"
+        exception is nameof(TaskCanceledException) or nameof(OperationCanceledException)
+            ? "catch (StepFailedException e) when (e.IsCausedBy<TimeoutException>() || e.IsCausedBy<OperationCanceledException>()) for a timeout, and catch (JobCanceledException) only for the cancel of the job"
             : $"catch (StepFailedException e) when (e.IsCausedBy<{exception}>())";
+
+    /// <summary>
+    /// Returns whether a block takes <c>OperationCanceledException</c> for a timeout. It goes on as if the job could, and
+    /// no other block gets the failure that a timeout really throws.
+    /// </summary>
+    private static bool ExpectsTimeout(ICatchClauseOperation clause, ITryOperation attempt) =>
+        NameOf(clause.ExceptionType) == "System.OperationCanceledException"
+        && !clause.Handler.PartsInFunction().Any(one => one is IThrowOperation)
+        && attempt.Catches.All(one => one == clause || !IsThrownByJob(one.ExceptionType));
+
+    // While a call of the block lacks its clean-up, the rule on clean-ups gives this advice too.
+    private bool TakesStepsAfterBug(ICatchClauseOperation clause) =>
+        CancelCatches.GetsBugs(clause) && code.MayCallJob(clause.Handler) && !new CleanUps(code).Check(clause).Any();
 
     private bool SwallowsCancel(ICatchClauseOperation clause)
     {

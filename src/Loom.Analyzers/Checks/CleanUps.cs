@@ -30,7 +30,9 @@ internal sealed class CleanUps(WorkflowCode code)
             && code.Reach(call, IsProtected).Any(IsDurableCall)
             && (!goesOn || CancelCatches.GetsCancel((ICatchClauseOperation)block) == CancelCatches.Answer.Yes);
         string cancelAdvice = MissesCancel(block) ? CancelAdvice : "";
-        yield return Rules.CleanUp.At(call, isCertain, call.TargetMethod.Name, goesOn ? FallbackAdvice : cancelAdvice);
+        string bugAdvice = CancelCatches.GetsBugs(block) ? $" This block also catches {CatchRules.BugAdvice}" : "";
+        string advice = bugAdvice + (goesOn ? FallbackAdvice : cancelAdvice);
+        yield return Rules.CleanUp.At(call, isCertain, call.TargetMethod.Name, advice);
     }
 
     /// <summary>Returns the calls of a block that need a clean-up around them. Most blocks have none.</summary>

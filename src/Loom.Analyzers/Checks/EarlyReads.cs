@@ -7,7 +7,8 @@ using static Loom.Analyzers.Code.WorkflowApi;
 namespace Loom.Analyzers.Checks;
 
 /// <summary>
-/// Finds a read of a handler's state before the first await, which delivers the signals that have come earlier.
+/// Finds a read of a handler's state that misses signals, because a handler runs only while the workflow waits: any read
+/// before the first wait, and the test of a flag right after a step.
 /// </summary>
 internal sealed class EarlyReads(WorkflowCode code)
 {
@@ -15,8 +16,8 @@ internal sealed class EarlyReads(WorkflowCode code)
     {
         IEnumerable<Diagnostic> findings =
             from state in HandlerState.Of(operation, code)
-            from use in operation.Following().TakeWhile(one => one is not IAwaitOperation)
-            where Reads(use, state.Path) && !IsHandedOn(WithMembers(use)) && !LeadsToWait(use, state)
+            from use in BeforeFirstWait(state).Concat(TestsAfterSteps(state))
+            where !LeadsToWait(use, state)
             select Rules.EarlyRead.At(use, state.Name);
         return findings.Take(1);
     }
@@ -31,20 +32,66 @@ internal sealed class EarlyReads(WorkflowCode code)
             var other => other is IReturnOperation or IVariableInitializerOperation or IAssignmentOperation,
         };
 
+    /// <summary>Returns whether a read asks if a signal has come, as <c>stop</c> and <c>approval is null</c> do.</summary>
+    private static bool IsTestOfFlag(IOperation value) =>
+        value.Type?.SpecialType == SpecialType.System_Boolean
+        || value.Consumer() switch
+        {
+            IIsPatternOperation test => test.Pattern.DescendantsAndSelf().Any(IsNull),
+            IBinaryOperation comparison => comparison.ChildOperations.Any(IsNull),
+            _ => false,
+        };
+
+    private static bool IsNull(IOperation value) => value.Unwrapped().ConstantValue is { HasValue: true, Value: null };
+
+    /// <summary>Returns whether a place is reached only if a <c>WaitUntilAsync</c> has timed out.</summary>
+    private static bool FollowsTimeout(IOperation place, IOperation wait) =>
+        wait.Parent?.Parent switch
+        {
+            IConditionalOperation choice => !choice.WhenTrue.Contains(place),
+            IUnaryOperation { Parent: IConditionalOperation choice } => choice.WhenTrue.Contains(place),
+            IUnaryOperation { Parent: ILoopOperation loop } => loop.Body.Contains(place),
+            _ => false,
+        };
+
+    private IEnumerable<IOperation> BeforeFirstWait(HandlerState state) =>
+        state
+            .Registration.Following()
+            .TakeWhile(one => !code.MayRunHandlers(one))
+            .SelectMany(one => code.WithStepFunction(one))
+            .Where(use => Reads(use, state.Path) && !IsHandedOn(WithMembers(use)));
+
+    private IEnumerable<IOperation> TestsAfterSteps(HandlerState state) =>
+        from use in state.Registration.Following()
+        where Reads(use, state.Path) && !state.Collects && IsTestOfFlag(WithMembers(use))
+        where HandlerState.IsListening(state.Registration, use)
+        where RepeatsWithoutWait(use) || (FollowsStep(use) && !HasItsAnswer(use, state) && !IsCarriedOver(use))
+        select use;
+
+    private bool FollowsStep(IOperation use) =>
+        use.Preceding().OfType<IAwaitOperation>().FirstOrDefault() is { } last && code.AwaitsOnlyWork(last);
+
+    private bool RepeatsWithoutWait(IOperation use) =>
+        use.Loops().LastOrDefault() is (IWhileLoopOperation or IForLoopOperation) and var loop
+        && loop.PartsInFunction().Any(code.AwaitsOnlyWork)
+        && !loop.PartsInFunction().Any(code.MayRunHandlers);
+
+    /// <summary>Returns whether the workflow has waited for the state, and now only looks at what it has got.</summary>
+    private bool HasItsAnswer(IOperation use, HandlerState state) =>
+        use.Preceding().FirstOrDefault(one => code.WaitsFor(one, state)) is { } wait && !FollowsTimeout(use, wait);
+
+    /// <summary>Returns whether the workflow continues as new next, so that its next run gets the unread signals.</summary>
+    private bool IsCarriedOver(IOperation use) => IsJobCall(CallsAfter(use).FirstOrDefault(), "ContinueAsNewAsync");
+
     /// <summary>Returns whether the workflow waits and looks again, so that its first look does no harm.</summary>
     private bool LeadsToWait(IOperation read, HandlerState state)
     {
-        IOperation? next = read.Following()
-            .OfType<IInvocationOperation>()
-            .SelectMany(call => code.Reach(call))
-            .FirstOrDefault(one => IsDurableCall(one) && !IsJobCall(one, "ContinueAsNewAsync", "RaceAsync"));
-        return (next is not null && WaitsFor(next, state))
-            || read.Loops().Any(loop => code.Reach(loop).Any(one => IsWait(one) && (one == next || state.Collects)));
+        IOperation? next = CallsAfter(read).FirstOrDefault(one => !IsJobCall(one, "ContinueAsNewAsync", "RaceAsync"));
+        return (next is not null && code.WaitsFor(next, state))
+            || read.Loops()
+                .Any(loop => code.Reach(loop).Any(one => Waits.IsWait(one) && (one == next || state.Collects)));
     }
 
-    private static bool IsWait(IOperation call) =>
-        IsJobCall(call, "WaitUntilAsync", "DelayAsync", "WaitForSignalAsync");
-
-    private bool WaitsFor(IOperation call, HandlerState state) =>
-        IsJobCall(call, "WaitUntilAsync") && code.Reach(call).Any(one => Reads(one, state.Path));
+    private IEnumerable<IOperation> CallsAfter(IOperation read) =>
+        read.Following().OfType<IInvocationOperation>().SelectMany(call => code.Reach(call)).Where(IsDurableCall);
 }

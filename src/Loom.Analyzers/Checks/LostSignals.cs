@@ -7,14 +7,16 @@ using static Loom.Analyzers.Code.WorkflowApi;
 namespace Loom.Analyzers.Checks;
 
 /// <summary>
-/// Finds a workflow that drops the state of a handler unseen, by continuing as new or by clearing a list. A handler
-/// runs during each await, and the signals that it takes are not delivered again.
+/// Finds a workflow that drops the state of a handler unseen, by returning, continuing as new or clearing a list. A
+/// handler runs during each wait, and the signals that it takes are not delivered again.
 /// </summary>
 internal sealed class LostSignals(WorkflowCode code)
 {
     private const string ContinueAdvice =
-        "Pass it on in the new payload, or check it after the last await and continue as new only if nothing is left to do";
-    private const string ClearAdvice = "Copy it and clear it before the await, and give the copy to the step";
+        "Pass it on in the new payload, or check it after the last wait and continue as new only if nothing is left to do";
+    private const string ClearAdvice = "Copy it and clear it before the wait, and work on the copy";
+    private const string ReturnAdvice =
+        "Handle what it holds before the workflow returns, or dispose of the handler before that wait, so that later signals stay unread";
 
     public IEnumerable<Diagnostic> Check(IOperation operation)
     {
@@ -42,6 +44,48 @@ internal sealed class LostSignals(WorkflowCode code)
         {
             yield return Rules.LostSignal.At(operation, list.Name, ClearAdvice);
         }
+        else if (IsJobCall(operation, "OnSignal") && WorkflowCode.IsStart(operation.Function()))
+        {
+            foreach (HandlerState state in HandlerState.Of(operation, code).Where(HoldsWork))
+            {
+                if (WaitBeforeReturn(state) is { } wait)
+                {
+                    yield return Rules.LostSignal.At(wait, state.Name, ReturnAdvice);
+                }
+            }
+        }
+    }
+
+    /// <summary>Returns whether the workflow handles the items of a list, and does not only count them as votes.</summary>
+    private bool HoldsWork(HandlerState state) =>
+        state.Collects
+        && code.Source.UsesOf(state.Path[0])
+            .Exists(use =>
+                Reads(use, state.Path)
+                && WithMembers(use).Parent is not IPropertyReferenceOperation { Property.Name: "Count" }
+                && !code.RunsOnlyIn(use, FunctionRole.Condition, FunctionRole.SignalHandler)
+            );
+
+    /// <summary>Returns a wait after which the workflow returns without a look at the state, or null if none is.</summary>
+    private IOperation? WaitBeforeReturn(HandlerState state)
+    {
+        if (state.Registration.Function().ChildOperations.FirstOrDefault() is not IBlockOperation body)
+        {
+            return null;
+        }
+
+        IEnumerable<IEnumerable<IOperation>> ways = body.PartsInFunction()
+            .Where(one => one is IReturnOperation { IsImplicit: false })
+            .Select(exit => exit.Preceding())
+            .Append(SkippedUndos.RunsToItsEnd(body) ? body.PrecedingEnd() : []);
+        return ways.Select(earlier => LastEventOf(state, earlier))
+            .OfType<IAwaitOperation>()
+            .FirstOrDefault(wait =>
+                !IsJobCall(wait.Operation, "ContinueAsNewAsync")
+                && !SeesAtItsEnd(wait.Operation, state)
+                && wait.EndsAfter(state.Registration)
+                && HandlerState.IsListening(state.Registration, wait)
+            );
     }
 
     private static bool Empties(IOperation write) =>
@@ -62,7 +106,7 @@ internal sealed class LostSignals(WorkflowCode code)
         where HandlerState.IsListening(part, site) && (part.Function() != site.Function() || site.EndsAfter(part))
         select state;
 
-    /// <summary>Returns whether nothing reads the state between the last await and the end of an operation.</summary>
+    /// <summary>Returns whether nothing reads the state between the last wait and the end of an operation.</summary>
     private bool IsUnseen(HandlerState state, IOperation place, HashSet<IOperation> visited)
     {
         if (!visited.Add(place) || place.ChildOperations.Any(one => Sees(one, state)))
@@ -70,22 +114,34 @@ internal sealed class LostSignals(WorkflowCode code)
             return false;
         }
 
-        foreach (IOperation earlier in place.Preceding())
+        return LastEventOf(state, place.Preceding()) switch
         {
-            if (earlier is IAwaitOperation wait)
-            {
-                return !SeesAtItsEnd(wait.Operation, state);
-            }
-
-            bool mayRead = earlier is IInvocationOperation || SymbolOf(earlier) is not null;
-            if (earlier == state.Registration || (mayRead && Sees(earlier, state)))
-            {
-                return false;
-            }
-        }
-
-        return code.CallersOf(place.Function()).Exists(caller => IsUnseen(state, caller, visited));
+            null => code.CallersOf(place.Function()).Exists(caller => IsUnseen(state, caller, visited)),
+            IAwaitOperation wait => !SeesAtItsEnd(wait.Operation, state),
+            _ => false,
+        };
     }
+
+    /// <summary>
+    /// Returns the latest of these operations that is a wait, a look at the state, or the handler's start.
+    /// </summary>
+    private IOperation? LastEventOf(HandlerState state, IEnumerable<IOperation> earlier) =>
+        earlier
+            .Where(one => !IsWaitForNextItem(one.Statement(), state))
+            .FirstOrDefault(one =>
+                code.MayRunHandlers(one)
+                || one == state.Registration
+                || ((one is IInvocationOperation || SymbolOf(one) is not null) && Sees(one, state))
+            );
+
+    /// <summary>
+    /// Returns whether a statement waits for the next item of a queue. That wait lets only one signal in, but it does not
+    /// notice that an earlier wait has let several in.
+    /// </summary>
+    private bool IsWaitForNextItem(IOperation statement, HandlerState state) =>
+        statement is IExpressionStatementOperation { Operation: IAwaitOperation wait }
+        && code.WaitsFor(wait.Operation, state)
+        && code.Source.UsesOf(state.Path[0]).Exists(TakesOneItem);
 
     /// <summary>Recognizes a wait for the state, and a helper that loops until its queue is empty.</summary>
     private bool SeesAtItsEnd(IOperation awaited, HandlerState state) =>
@@ -103,6 +159,11 @@ internal sealed class LostSignals(WorkflowCode code)
         List<List<ISymbol>> aliases = state.Collects
             ? [.. code.Source.ValuesOf(state.Path[0]).Select(PathOf).Where(path => path.Count > 0)]
             : [];
-        return code.Reach(part).Any(use => aliases.Append(state.Path).Any(path => Reads(use, path)));
+        return code.Reach(part)
+            .SelectMany(code.WithStepFunction)
+            .Any(use => !TakesOneItem(use) && aliases.Append(state.Path).Any(path => Reads(use, path)));
     }
+
+    private static bool TakesOneItem(IOperation use) =>
+        use.Parent is IInvocationOperation { TargetMethod.Name: "Dequeue" or "Pop" };
 }

@@ -61,8 +61,8 @@ internal static class Rules
 
     public static readonly DiagnosticDescriptor SwallowedCancel = Warning(
         9,
-        "A workflow swallows the cancel of its job",
-        "This block also catches the cancel of the job, and then goes on. Catch StepFailedException, or end the block with throw."
+        "A workflow catches each exception",
+        "This block also catches {0}"
     );
 
     public static readonly DiagnosticDescriptor WrongCatch = Warning(
@@ -74,19 +74,19 @@ internal static class Rules
     public static readonly DiagnosticDescriptor NumberedSteps = Warning(
         11,
         "A workflow numbers its steps over a list that may change",
-        "'{0}' may have another order in a replay, and a number then stands for another item. Name each step after its item, or return the list from a step."
+        "'{0}' may have another order in a replay, and a number then stands for another item. Return the list from a step, and loop over that result."
     );
 
     public static readonly DiagnosticDescriptor Race = Error(
         12,
         "A workflow races tasks itself",
-        "{0} does not stop the losers, and hides failures. Use job.RaceAsync, and start each call inside its branch. To handle every result as it comes, use job.FanOutAsync."
+        "{0} does not stop the losers, and hides failures. Use job.RaceAsync, and start each call inside its branch. Give a step that may lose an undo that does not take its result, or MayStayUnfinished if it only reads. To handle every result as it comes, use job.FanOutAsync."
     );
 
     public static readonly DiagnosticDescriptor Discarded = Error(
         13,
         "A workflow discards a task",
-        "Nothing awaits {0}, so the job would go on after its failure. Await it, or make it a branch of job.FanOutAsync. Replace a listener with job.OnSignal, and make any other endless loop a branch of job.RaceAsync."
+        "Nothing awaits {0}, so the job would go on after its failure. Await it, or make it a branch of job.FanOutAsync. Replace a listener with job.OnSignal, and let job.RaceAsync race any other endless loop against the rest of the workflow."
     );
 
     public static readonly DiagnosticDescriptor CleanUp = Error(
@@ -104,7 +104,7 @@ internal static class Rules
     public static readonly DiagnosticDescriptor Polling = Error(
         16,
         "A workflow polls a task",
-        "{0} does not tell what has happened in time, and hides a failure. To see whether a signal has come, set a variable in job.OnSignal. To see which call ends first, use job.RaceAsync."
+        "{0} does not tell what has happened in time, and hides a failure. To see whether a signal has come, set a variable in job.OnSignal, and ask for it with job.WaitUntilAsync and TimeSpan.Zero. To see which call ends first, use job.RaceAsync."
     );
 
     public static readonly DiagnosticDescriptor HiddenFailure = Error(
@@ -152,7 +152,7 @@ internal static class Rules
     public static readonly DiagnosticDescriptor LostSignal = Warning(
         24,
         "A workflow loses signals that a handler has taken",
-        "A signal that a handler has put into '{0}' during the last await is lost here. {1}."
+        "A signal that a handler has put into '{0}' during the last wait is lost here. {1}."
     );
 
     public static readonly DiagnosticDescriptor SkippedCleanUp = Warning(
@@ -170,7 +170,7 @@ internal static class Rules
     public static readonly DiagnosticDescriptor EarlyRead = Warning(
         27,
         "A workflow reads the state of a handler too early",
-        "A handler runs only during an await, so '{0}' does not show earlier signals yet. To get them, first ask for the state with await job.WaitUntilAsync(name, () => ..., TimeSpan.Zero)."
+        "A handler runs only while the workflow waits, and not during a step or a child, so '{0}' does not show all signals that have come. To get them, first ask for the state with await job.WaitUntilAsync(name, () => ..., TimeSpan.Zero)."
     );
 
     public static readonly DiagnosticDescriptor TimeInCondition = Warning(
@@ -183,6 +183,18 @@ internal static class Rules
         29,
         "A workflow ignores the timeout of a wait",
         "After its timeout this wait returns false, and the job goes on as if the condition were true. Test the result, or discard it with '_ = await' if both outcomes are fine."
+    );
+
+    public static readonly DiagnosticDescriptor SkippedUndo = Warning(
+        30,
+        "A workflow gives up without its undos",
+        "After this block the job is done, so the undo of the step {0} does not run. If the block does the work in another way, so that the steps should stand, suppress this warning. If it gives up, end it with '{1}', or with 'throw new JobCanceledException(reason);' if the job should not count as dead."
+    );
+
+    public static readonly DiagnosticDescriptor SharedSignal = Warning(
+        31,
+        "Parallel branches wait for the same signal",
+        "This wait runs for several items in parallel, and has no key that tells them apart, so one item can get the signal of another. Pass the item's id as the key of the wait, and send each signal with that id as SignalOptions.Key."
     );
 
     public static ImmutableArray<DiagnosticDescriptor> All =>
@@ -216,6 +228,8 @@ internal static class Rules
             EarlyRead,
             TimeInCondition,
             IgnoredTimeout,
+            SkippedUndo,
+            SharedSignal,
         ];
 
     public static Diagnostic At(this DiagnosticDescriptor rule, IOperation place, params string[] arguments) =>

@@ -44,7 +44,8 @@ internal sealed class WriteOrder(WorkflowCode code, ISymbol variable)
             )
         )
         {
-            return Timing.Later;
+            // A handler runs only during a wait.
+            return isUndo || code.MayWaitBeside(step) ? Timing.Later : Timing.Harmless;
         }
 
         IEnumerable<Timing> timings =

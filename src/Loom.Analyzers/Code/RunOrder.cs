@@ -12,6 +12,9 @@ internal static class RunOrder
     public static IEnumerable<IOperation> Preceding(this IOperation operation) =>
         operation.AncestorsInFunction().Prepend(operation).SelectMany(EarlierSiblingsOf).SelectMany(Backwards);
 
+    /// <summary>Returns the operations of a block that may run before its end is reached, the latest first.</summary>
+    public static IEnumerable<IOperation> PrecedingEnd(this IBlockOperation block) => Backwards(block);
+
     /// <summary>Returns the operations of a function that end further down than this one, the nearest first.</summary>
     public static IEnumerable<IOperation> Following(this IOperation operation) =>
         operation

@@ -110,6 +110,11 @@ internal sealed class WorkflowCode(ProjectSource source, JobHolders holders)
         && TakesJob(method)
         && IsWorkflowClass(method.ContainingType);
 
+    /// <summary>Returns whether Loom calls a function itself, so that its return ends the job.</summary>
+    public static bool IsStart(IOperation function) =>
+        (function.Method() is { } method && IsEntry(method))
+        || function.PassedTo()?.TargetMethod.Name == "RunWorkflowAsync";
+
     /// <summary>
     /// Returns whether a lambda or method group takes a job, so that the code around it is not a part of its workflow.
     /// </summary>

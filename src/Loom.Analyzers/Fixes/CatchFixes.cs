@@ -13,9 +13,41 @@ internal static class CatchFixes
 {
     private const string CleanUpTitle = "Run it as a clean-up, also after a cancel";
     private const string FallbackTitle = "Run this block only after a failure, and not after a cancel";
+    private const string FilterTitle = "Run this block after a failure or a cancel, and not after a bug";
 
-    public static IEnumerable<Fix> LetCancelPass(FixSite site) =>
-        LetCancelPass((CatchClauseSyntax)site.Operation.Syntax);
+    public static IEnumerable<Fix> OfCatchAll(FixSite site)
+    {
+        CatchClauseSyntax clause = (CatchClauseSyntax)site.Operation.Syntax;
+        return site.Code.MayCallJob(site.Operation)
+            ? [LetBugsPass(new Fix(FilterTitle), clause)]
+            : LetCancelPass(clause);
+    }
+
+    /// <summary>Lets a block that has given up end with an exception, so that the job is undone.</summary>
+    public static IEnumerable<Fix> RunUndos(FixSite site)
+    {
+        const string Reason = "(\"The workflow has given up after a failure.\");";
+        IOperation block = site.Operation;
+        BlockSyntax? braces = (block.Syntax as CatchClauseSyntax)?.Block ?? block.Syntax as BlockSyntax;
+        if (braces is null && block is not IReturnOperation)
+        {
+            yield break;
+        }
+
+        yield return EndWith(
+            block is ICatchClauseOperation ? "throw;" : $"throw new JobFailedException{Reason}",
+            "Run the undos, and end the job as dead"
+        );
+        yield return EndWith($"throw new JobCanceledException{Reason}", "Run the undos, and end the job as cancelled");
+
+        Fix EndWith(string statement, string title)
+        {
+            Fix fix = new(title);
+            List<IReturnOperation> returns = [.. SkippedUndos.ReturnsOf(block)];
+            returns.ForEach(exit => fix.Replace(exit.Syntax, statement));
+            return returns.Count > 0 ? fix : fix.Insert(braces!.CloseBraceToken.SpanStart, statement + "\n");
+        }
+    }
 
     public static IEnumerable<Fix> OfCleanUp(FixSite site)
     {
@@ -23,6 +55,10 @@ internal static class CatchFixes
         IOperation call = site.Operation;
         IOperation block = call.Ancestors().First(one => cleanUps.ExposedCallsOf(one).Contains(call));
         IEnumerable<Fix> fixes = Wrap(site, block, cleanUps.ExposedCallsOf(block).Last());
+        if (CancelCatches.GetsBugs(block))
+        {
+            fixes = fixes.Select(fix => LetBugsPass(fix, (CatchClauseSyntax)block.Syntax));
+        }
 
         // Only the author knows whether a block that goes on is a fallback. Most are, so that fix comes first.
         bool mayBeFallback =
@@ -75,6 +111,23 @@ internal static class CatchFixes
         }
     }
 
+    private static Fix LetBugsPass(Fix fix, CatchClauseSyntax clause)
+    {
+        string name = clause.Declaration?.Identifier.Text is { Length: > 0 } own ? own : UnusedName(clause);
+        int start = clause.CatchKeyword.Span.End;
+        return fix.Replace(
+            TextSpan.FromBounds(start, clause.Declaration?.Span.End ?? start),
+            $" (Exception {name}) when ({name} is {CatchRules.FailureOrCancel})"
+        );
+    }
+
+    private static string UnusedName(SyntaxNode place)
+    {
+        SyntaxNode member = place.FirstAncestorOrSelf<MemberDeclarationSyntax>() ?? place;
+        HashSet<string> used = [.. member.DescendantTokens().Select(token => token.Text)];
+        return Enumerable.Range(2, used.Count).Select(number => $"e{number}").Prepend("e").First(used.Add);
+    }
+
     private static IEnumerable<Fix> LetCancelPass(CatchClauseSyntax clause)
     {
         yield return clause.Declaration is null
@@ -103,10 +156,10 @@ internal static class CatchFixes
                 .Parent!.ChildOperations.SkipWhile(one => one != first)
                 .TakeWhile(one => !one.EndsAfter(lastCall) || one.Contains(lastCall)),
         ];
-        Fix single = new Fix(CleanUpTitle).Replace(call.Syntax, $"{start}() => {call.Syntax})");
+        Fix Single() => new Fix(CleanUpTitle).Replace(call.Syntax, $"{start}() => {call.Syntax})");
         if (call == lastCall && call.Parent is IAwaitOperation && call.Parent.Parent == first)
         {
-            yield return single;
+            yield return Single();
         }
 
         // A clean-up must also await the tasks that it starts, and that may happen further down.
@@ -126,7 +179,7 @@ internal static class CatchFixes
             yield return Wrap(site, statements, start);
         }
 
-        yield return single;
+        yield return Single();
     }
 
     private static bool CanMove(IOperation[] statements) =>

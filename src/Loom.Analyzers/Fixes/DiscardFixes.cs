@@ -143,14 +143,10 @@ internal static class DiscardFixes
             yield break;
         }
 
-        // A race undoes the steps and children of its loser, and a branch cannot continue as new.
+        // A branch cannot continue as new.
         List<IOperation> rest = [.. statement.StatementsAfter().Where(one => !one.IsFunction() && !one.IsImplicit)];
-        bool wouldBeUndone = site
-            .Code.Reach(loop)
-            .Any(one => IsJobCall(one, "CallChildAsync") || StepFunction.Of(one, site.Code).Any(step => step.IsUndo));
         if (
             rest.Count > 0
-            && !wouldBeUndone
             && !rest.SelectMany(one => site.Code.Reach(one)).Any(one => IsJobCall(one, "ContinueAsNewAsync"))
         )
         {

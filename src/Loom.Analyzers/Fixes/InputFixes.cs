@@ -63,7 +63,7 @@ internal static class InputFixes
     }
 
     /// <summary>
-    /// Reads the value of a service in a step of its own. As an input, a new price would park the job.
+    /// Reads the value of a service in a step of its own, so that each replay and each undo gets the same.
     /// </summary>
     public static IEnumerable<Fix> RecordValue(FixSite site)
     {

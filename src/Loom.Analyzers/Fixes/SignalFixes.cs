@@ -27,11 +27,7 @@ internal static class SignalFixes
         }
 
         List<IAwaitOperation> awaits = [.. body.Descendants().OfType<IAwaitOperation>()];
-        if (
-            awaits.Count == 1
-            && IsJobCall(awaits[0].Operation, "WaitForSignalAsync")
-            && awaits[0].Statement() == round.Operations[0]
-        )
+        if (awaits.Count == 1 && IsWaitWithoutKey(awaits[0].Operation) && awaits[0].Statement() == round.Operations[0])
         {
             string signal = site.NewVariable("signal");
             string wait = awaits[0].Syntax.Parent is ParenthesizedExpressionSyntax outer
@@ -55,7 +51,7 @@ internal static class SignalFixes
         if (
             site.Operation is not IPropertyReferenceOperation { Instance: ILocalReferenceOperation task }
             || OriginOf(task) is not { } wait
-            || !IsJobCall(wait, "WaitForSignalAsync")
+            || !IsWaitWithoutKey(wait)
             || FixSite.DeclarationOf(task) is not { } declaration
             || site.Code.Reach(wait.Root())
                 .Any(one =>
@@ -78,10 +74,10 @@ internal static class SignalFixes
         {
             if (IsPoll(use))
             {
-                bool isNegated = use.Parent is IUnaryOperation;
+                // A handler runs only during a wait, and the poll may follow a step.
                 fix.Replace(
-                    isNegated ? use.Parent!.Syntax : use.Syntax,
-                    isNegated ? $"{name}.Count == 0" : $"{name}.Count > 0"
+                    use.Syntax,
+                    $"await {site.Job}.WaitUntilAsync({site.NewCallName(name)}, () => {name}.Count > 0, TimeSpan.Zero)"
                 );
             }
             else if (
@@ -99,6 +95,11 @@ internal static class SignalFixes
 
         yield return fix;
     }
+
+    // A handler would also take the signals of other keys.
+    private static bool IsWaitWithoutKey(IOperation call) =>
+        IsJobCall(call, "WaitForSignalAsync")
+        && ((IInvocationOperation)call).Argument("key") is { ConstantValue: { HasValue: true, Value: null } };
 
     private static bool IsPoll(IOperation? use) =>
         use is IPropertyReferenceOperation { Property.Name: "IsCompleted" or "IsCompletedSuccessfully" };

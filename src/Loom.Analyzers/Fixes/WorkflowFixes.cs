@@ -22,7 +22,7 @@ public sealed class WorkflowFixes : CodeFixProvider
         [Rules.Blocking.Id] = MemberFixes.Replace,
         [Rules.Effect.Id] = MemberFixes.MoveIntoStep,
         [Rules.Logging.Id] = MemberFixes.UseJobsLogger,
-        [Rules.SwallowedCancel.Id] = CatchFixes.LetCancelPass,
+        [Rules.SwallowedCancel.Id] = CatchFixes.OfCatchAll,
         [Rules.Race.Id] = RaceFixes.Of,
         [Rules.Discarded.Id] = DiscardFixes.Of,
         [Rules.CleanUp.Id] = CatchFixes.OfCleanUp,
@@ -30,6 +30,7 @@ public sealed class WorkflowFixes : CodeFixProvider
         [Rules.Polling.Id] = SignalFixes.ReplacePolling,
         [Rules.HiddenFailure.Id] = CatchFixes.CatchFailure,
         [Rules.ServiceValue.Id] = InputFixes.RecordValue,
+        [Rules.SkippedUndo.Id] = CatchFixes.RunUndos,
     };
 
     public override ImmutableArray<string> FixableDiagnosticIds => [.. FixesByRule.Keys];

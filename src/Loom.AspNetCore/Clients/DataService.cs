@@ -80,6 +80,7 @@ internal sealed class DataService(
             ClusterMicroseconds = info.ClusterTime.Ticks / TimeSpan.TicksPerMicrosecond,
             HasQuorum = info.HasQuorum,
             PausedAfterRestore = info.IsPausedAfterRestore,
+            QuotaBytes = info.QuotaBytes,
         };
     }
 

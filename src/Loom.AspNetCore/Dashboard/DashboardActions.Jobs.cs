@@ -39,7 +39,20 @@ internal sealed partial class DashboardActions
                 () => queue.PauseAsync(call.Token)
             ),
             "resume" => ("Workers begin the jobs of this queue again.", () => queue.ResumeAsync(call.Token)),
-            "retry" => await PlanEachAsync(call, queue, job => EffectOfRetryAsync(call, job), queue.RetryAsync),
+            "retry" => await PlanEachAsync(
+                call,
+                queue,
+                job => EffectOfRetryAsync(call, job, afterCleanUp: false),
+                queue.RetryAsync
+            ),
+            "retry-after-clean-up" => await PlanEachAsync(
+                call,
+                queue,
+                job => EffectOfRetryAsync(call, job, afterCleanUp: true),
+                queue.RetryAfterCleanUpAsync
+            ),
+            "restart" => await PlanRestartAsync(call, queue),
+            "confirm" => await PlanConfirmAsync(call, queue),
             "cancel" => await PlanEachAsync(call, queue, job => new(EffectOfCancel(job)), queue.CancelAsync),
             "signal" => await PlanSignalAsync(call, queue),
             "skip-undo" => await PlanEachAsync(call, queue, job => new(EffectOfSkip(job)), queue.SkipFailedUndoAsync),
@@ -47,13 +60,13 @@ internal sealed partial class DashboardActions
             "retry-all" => await PlanAllAsync(
                 call,
                 [JobState.Dead, JobState.Cancelled],
-                "are retried. A job goes on from its last step. One that was undone begins anew. If an undo has failed, only the undo is repeated.",
+                "are retried. A job goes on from its last step. If an undo has failed, only the undo is repeated. A job that was undone, or has run a clean-up, is left out.",
                 queue.RetryAllAsync
             ),
             "cancel-all" => await PlanAllAsync(
                 call,
                 [JobState.Waiting, JobState.Running, JobState.Parked],
-                "are cancelled with their open children. Their steps are undone.",
+                "are cancelled with their open children. Their steps are undone. A job with an unknown outcome is left out.",
                 queue.CancelAllAsync
             ),
             "delete-all" => await PlanAllAsync(
@@ -66,7 +79,7 @@ internal sealed partial class DashboardActions
             "pause-schedule" => PlanPause(call, queue, isPaused: true),
             "resume-schedule" => PlanPause(call, queue, isPaused: false),
             _ => throw DashboardRefusal.Wrong(
-                "The action must be retry, cancel, signal, skip-undo, terminate, retry-all, cancel-all, delete-all, pause, resume, trigger, pause-schedule or resume-schedule."
+                "The action must be retry, retry-after-clean-up, restart, confirm, cancel, signal, skip-undo, terminate, retry-all, cancel-all, delete-all, pause, resume, trigger, pause-schedule or resume-schedule."
             ),
         };
 
@@ -143,26 +156,37 @@ internal sealed partial class DashboardActions
 
     private static async Task<(string, Func<Task>)> PlanTriggerAsync(DashboardCall call, JobQueue queue)
     {
-        Transaction trigger = await queue.PrepareTriggerAsync(call.Text("id"), call.Token) ?? throw NoSchedule();
-        await RequireAsync(trigger with { Success = [] });
-        return ("The schedule enqueues one job now. Its next time stays.", () => RequireAsync(trigger));
+        string name = JobKeys.IsName(call.Text("id")) ? call.Text("id") : throw NoSchedule();
+        await RequireAsync(async () => await queue.PrepareTriggerAsync(name, call.Token) is not null);
+        return ("The schedule enqueues one job now. Its next time stays.", () =>
+            RequireAsync(async () => await queue.TriggerScheduleAsync(name, call.Token) is not null)
+        );
 
-        async Task RequireAsync(Transaction transaction)
+        static async Task RequireAsync(Func<Task<bool>> findsSchedule)
         {
-            if (!(await call.Store.TransactAsync(transaction, null, call.Token)).Succeeded)
+            try
             {
-                throw Conflict("The schedule skips while its last job waits or runs, or it has changed meanwhile.");
+                if (!await findsSchedule())
+                {
+                    throw NoSchedule();
+                }
+            }
+            catch (LoomException skip) when (skip.Code == LoomErrorCode.JobAlreadyExists)
+            {
+                throw Conflict("The schedule skips while its last job waits or runs.");
             }
         }
     }
 
-    private static async ValueTask<string> EffectOfRetryAsync(DashboardCall call, StoredJob job) =>
+    private static async ValueTask<string> EffectOfRetryAsync(DashboardCall call, StoredJob job, bool afterCleanUp) =>
         job.Record switch
         {
             { State: JobState.Running or JobState.Done } => throw Conflict(
                 $"The job {job.Id} is {DashboardJobs.Text(job.State)}. Only a waiting, parked, dead or cancelled job can be retried."
             ),
             { Kind: null } => throw Conflict($"The record of the job {job.Id} cannot be read."),
+            { IsInDoubt: true } =>
+                "The interrupted work runs again. If it was done after all, it happens twice, so check the other system first.",
             { IsParked: true } =>
                 "The workers try the parked job again. Without a fixed version, it is parked once more.",
             { IsOpen: true } =>
@@ -175,11 +199,14 @@ internal sealed partial class DashboardActions
                             DashboardJobs.Queue(queue, QueueSurvey.Local(call.Store), call.Store.Time),
                             parent,
                             call.Token
-                        )
+                        ),
+                        afterCleanUp
                     ),
             { EndsAs: { } end } =>
                 $"Only the undo is repeated. No step runs again, and the job then ends as {DashboardJobs.Text(end)}.",
-            { IsUndone: true } => "The job was undone, so it begins anew. All its steps run again.",
+            { RetryRefusal: { } reason, IsUndone: false } when afterCleanUp =>
+                $"{reason} The job goes on from its last step all the same, so make sure that nothing it needs was reversed.",
+            { RetryRefusal: { } reason } => throw Conflict($"The job {job.Id} cannot go on. {reason}"),
             _ => "The job gets all its attempts again, and goes on from its last step or progress.",
         };
 

@@ -4,7 +4,7 @@ using Loom.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
-// The actions that root may take on a job that is stuck: send a signal, skip an undo, or terminate the job.
+// The actions that root may take on a job that is stuck: signal, restart, confirm or terminate it, or skip an undo.
 internal sealed partial class DashboardActions
 {
     /// <summary>
@@ -15,11 +15,19 @@ internal sealed partial class DashboardActions
     {
         StoredJob job = await DashboardJob.RequireAsync(queue, call.Text("id"), call.Token);
         string kind = call.Text("signalKind");
+        string? key = call.Text("signalKey") is { Length: > 0 } given ? given : null;
         string signalId = call.Text("signalId");
         byte[] json = RequireJson(call.Text("value"));
         if (!JobKeys.IsName(kind) || !JobKeys.IsName(signalId))
         {
             throw DashboardRefusal.Wrong("The kind and the id of a signal each have 1 to 200 characters, without '/'.");
+        }
+
+        if (key is not null && !SignalAddress.IsKey(key))
+        {
+            throw DashboardRefusal.Wrong(
+                "The key of a signal has up to 200 characters, without '/:' or a leading ':'."
+            );
         }
 
         if (job.Record is not { IsOpen: true, EndsAs: null })
@@ -28,10 +36,12 @@ internal sealed partial class DashboardActions
         }
 
         IReadOnlyList<JobStep> steps = await DashboardJob.ListStepsAsync(call, job.Id);
-        string effect = DashboardJob.AwaitedSignals(steps).Contains(kind)
-            ? "The job awaits a signal of this kind, and goes on with it."
-            : "The job awaits no signal of this kind now. It keeps the signal for a later wait. Check the kind.";
-        return (effect, () => queue.SignalJsonAsync(job.Id, kind, json, signalId, call.Token));
+        SignalAddress address = new(kind, key);
+        string effect = DashboardJob.AwaitedSignals(steps).Contains(address)
+            ? $"The job awaits the signal {address}, and goes on with it."
+            : $"No wait of the job is for the signal {address} now. The job keeps it for a handler or a later wait. Check the kind and the key.";
+        SignalOptions options = new() { Key = key, DeduplicationId = signalId };
+        return (effect, () => queue.SignalJsonAsync(job.Id, kind, json, options, call.Token));
     }
 
     private static byte[] RequireJson(string text)
@@ -48,9 +58,49 @@ internal sealed partial class DashboardActions
     }
 
     private static string EffectOfSkip(StoredJob job) =>
-        job.Record is { State: JobState.Dead, UndoError: not null, ParentData: null }
-            ? "The undo that has failed counts as done, so do it by hand first. The undos of the earlier steps then run."
-            : throw Conflict($"The job {job.Id} has no failed undo of its own. For a child, use the topmost job.");
+        job.Record switch
+        {
+            { State: JobState.Dead, UndoError: not null, ParentData: null } =>
+                "The undo that has failed counts as done, so do it by hand first. The undos of the earlier steps then run.",
+            { Report: not null, ParentData: null } =>
+                "The report of the unfinished steps is removed, so check their effects first. Nothing runs.",
+            _ => throw Conflict($"The job {job.Id} has no failed undo of its own. For a child, use the topmost job."),
+        };
+
+    private static async Task<(string, Func<Task>)> PlanRestartAsync(DashboardCall call, JobQueue queue)
+    {
+        const int MaxNamedSteps = 50;
+        StoredJob job = await DashboardJob.RequireAsync(queue, call.Text("id"), call.Token);
+        try
+        {
+            RestartPlan plan = await queue.PlanRestartAsync(job.Id, call.Token)
+                ?? throw Conflict($"The job {job.Id} is neither dead nor cancelled.");
+            return (plan.Describe(MaxNamedSteps), () => RequireChangeAsync(queue.RestartAsync(plan, call.Token)));
+        }
+        catch (RetryRefusedException refusal)
+        {
+            throw Conflict(refusal.Reason);
+        }
+    }
+
+    private static async Task<(string, Func<Task>)> PlanConfirmAsync(DashboardCall call, JobQueue queue)
+    {
+        StoredJob job = await DashboardJob.RequireAsync(queue, call.Text("id"), call.Token);
+        byte[] result = call.Text("result") is { Length: > 0 } text ? RequireJson(text) : [];
+        return job.Record.IsInDoubt
+            ? ("The interrupted work counts as done, and does not run again. The job goes on after it.", () =>
+                RequireChangeAsync(queue.ConfirmJsonAsync(job.Id, result, call.Token))
+            )
+            : throw Conflict($"The job {job.Id} is not parked for an unknown outcome.");
+    }
+
+    private static async Task RequireChangeAsync(Task<bool> change)
+    {
+        if (!await change)
+        {
+            throw Conflict("The job has changed meanwhile.");
+        }
+    }
 
     private static Task<(string, Func<Task>)> PlanTerminateAsync(DashboardCall call, JobQueue queue)
     {

@@ -29,6 +29,7 @@ internal static class DashboardJob
         response["parentQueue"] = DashboardJobs.Cut(job.Info.ParentQueue);
         response["awaitsUndo"] = stored.Record.AwaitsUndo;
         response["undoFailed"] = stored.Record is { State: JobState.Dead, UndoError: not null };
+        response["retryRefusal"] = DashboardJobs.Cut(job.Info.RetryRefusal, LongestError);
         response["payload"] = Value(job.Payload);
         response["progress"] = Value(job.Progress);
         response["result"] = Value(job.Result);
@@ -53,19 +54,16 @@ internal static class DashboardJob
     public static Task<IReadOnlyList<JobStep>> ListStepsAsync(DashboardCall call, string id) =>
         DashboardJobs.Queue(call, DashboardJobs.Bounded(call, MostEntries)).ListStepsAsync(id, call.Token);
 
-    /// <summary>
-    /// Returns the kinds of the signals that the job is waiting for. The name of such a step is the kind, '#' and a
-    /// number.
-    /// </summary>
-    public static IEnumerable<string> AwaitedSignals(IEnumerable<JobStep> steps) =>
+    /// <summary>Returns the kinds and keys of the signals that the job is waiting for.</summary>
+    public static IEnumerable<SignalAddress> AwaitedSignals(IEnumerable<JobStep> steps) =>
         steps
             .Where(step => step is { Kind: JobStepKind.Signal, State: JobState.Waiting })
-            .Select(step => step.Name[..Math.Max(0, step.Name.LastIndexOf('#'))]);
+            .Select(step => SignalAddress.OfWait(step.Name));
 
     private static DashboardRefusal Unknown() =>
         new(
             StatusCodes.Status404NotFound,
-            "The queue has no such job. A job that is done is forgotten after an hour by default."
+            "The queue has no such job. A job that is done is forgotten after an hour by default, or a week if a caller chose its id."
         );
 
     private static JsonObject Failure(JobFailure failure) =>
@@ -100,11 +98,12 @@ internal static class DashboardJob
                 .Take(MostSteps)
                 .OrderBy(step => step.Index)
                 .Select(step => step.Item);
+            SignalAddress awaited = AwaitedSignals(all).FirstOrDefault();
             return new JsonObject
             {
                 ["total"] = all.Count,
                 ["rows"] = DashboardCall.List(shown.Select(Step)),
-                ["awaitedSignal"] = AwaitedSignals(all).FirstOrDefault(),
+                ["awaitedSignal"] = new JsonObject { ["kind"] = awaited.Kind, ["key"] = awaited.Key },
             };
         }
         catch (OperationCanceledException) when (!call.Token.IsCancellationRequested)

@@ -11,13 +11,9 @@ internal static class DashboardJobList
     // A search that has read this many jobs stops, and returns what it has found.
     private const int MostRead = 10_000;
 
-    // The max length of a list that is sorted newest first. The store sorts all its keys for each read, so a longer
-    // list comes in the order of its ids.
-    private const int MostSorted = 100_000;
-
     /// <summary>
-    /// Returns one page of jobs, after skipping <c>skip</c> of them. The field <c>total</c> counts the jobs that match
-    /// the state and the id prefix, and ignores the other filters.
+    /// Returns one page of jobs, the newest first. To get the following page, pass the fields of <c>next</c>. The field
+    /// <c>total</c> counts the jobs that match the state and the id prefix, and ignores the other filters.
     /// </summary>
     public static async Task<JsonObject> ReadAsync(DashboardCall call)
     {
@@ -27,22 +23,23 @@ internal static class DashboardJobList
             .Sum(folder =>
                 call.Store.Range(new(KeyRange.Prefix(folder[filter.IdPrefix!])) { CountOnly = true }).TotalCount
             );
-        int skip = (int)Math.Clamp(call.Number("skip"), 0, MostRead);
-        (List<JobInfo> jobs, bool isCut) = await SearchAsync(call, total <= MostSorted, skip + Rows + 1);
+        ListPosition after = new(call.Number("afterRevision"), call.Bytes("afterKey"));
+        (List<StoredJob> jobs, bool isCut) = await SearchAsync(call, after, Rows + 1);
         return new JsonObject
         {
-            ["rows"] = DashboardCall.List(jobs.Skip(skip).Take(Rows).Select(DashboardJobs.Row)),
+            ["rows"] = DashboardCall.List(
+                jobs.Take(Rows).Select(job => DashboardJobs.Row(job.Record.ToInfo(keys.Queue, job.Id)))
+            ),
             ["total"] = total,
-            ["isNewestFirst"] = total <= MostSorted,
-            ["next"] = jobs.Count > skip + Rows && skip + Rows <= MostRead ? skip + Rows : null,
-            ["isCut"] = isCut || (jobs.Count > skip + Rows && skip + Rows > MostRead),
+            ["next"] = jobs.Count > Rows ? PositionOf(jobs[Rows - 1]) : null,
+            ["isCut"] = isCut,
         };
     }
 
     /// <summary>Returns the number of matching jobs as text for a sentence, such as "12" or "at least 900".</summary>
     public static async Task<string> CountAsync(DashboardCall call)
     {
-        (List<JobInfo> jobs, bool isCut) = await SearchAsync(call, newestFirst: false, int.MaxValue);
+        (List<StoredJob> jobs, bool isCut) = await SearchAsync(call, after: null, int.MaxValue);
         return $"{(isCut ? "at least " : "")}{jobs.Count}";
     }
 
@@ -62,15 +59,24 @@ internal static class DashboardJobList
         };
     }
 
-    private static async Task<(List<JobInfo>, bool IsCut)> SearchAsync(DashboardCall call, bool newestFirst, int most)
+    private static JsonObject PositionOf(StoredJob job) =>
+        new() { ["afterRevision"] = job.ModRevision, ["afterKey"] = DashboardCall.Base64(job.Key) };
+
+    private static async Task<(List<StoredJob>, bool IsCut)> SearchAsync(
+        DashboardCall call,
+        ListPosition? after,
+        int most
+    )
     {
         JobQueue queue = DashboardJobs.Queue(call, DashboardJobs.Bounded(call, MostRead));
-        List<JobInfo> jobs = [];
+        JobFilter filter = FilterOf(call);
+        JobKeys.Family[] folders = queue.Keys.FoldersOf(filter.State);
+        List<StoredJob> jobs = [];
         try
         {
-            await foreach (StoredJob job in queue.Reads.JobsAsync(FilterOf(call), newestFirst, call.Token).Take(most))
+            await foreach (StoredJob job in queue.Reads.JobsAsync(folders, filter, after, call.Token).Take(most))
             {
-                jobs.Add(job.Record.ToInfo(queue.Name, job.Id));
+                jobs.Add(job);
             }
 
             return (jobs, false);

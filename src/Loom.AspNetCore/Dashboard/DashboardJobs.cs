@@ -47,7 +47,7 @@ internal static class DashboardJobs
                     ["limit"] = status.Limit,
                     ["rate"] = rate?.Count,
                     ["period"] = rate?.Period.TotalMilliseconds,
-                    ["stalled"] = status.StalledSeconds >= QueueReport.StalledTooLong,
+                    ["overdue"] = status.OldestDueSeconds >= QueueReport.DueTooLong,
                     ["schedules"] = call.Store.Range(new(queue.Keys.Schedule.All) { CountOnly = true }).TotalCount,
                 }
             );
@@ -179,6 +179,8 @@ internal static class DashboardJobs
             ["waitsFor"] = Cut(job.WaitDescription),
             ["endsAs"] = Text(job.EndsAs),
             ["isUndone"] = job.IsUndone,
+            ["isHalfDone"] = job.IsHalfDone,
+            ["isOutcomeUnknown"] = job.IsOutcomeUnknown,
             ["worker"] = Cut(job.Worker),
             ["attempts"] = job.Attempts,
             ["maxAttempts"] = job.MaxAttempts,

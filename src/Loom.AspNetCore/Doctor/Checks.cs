@@ -484,21 +484,21 @@ internal static class Checks
         "jobs-dead",
         "A queue has dead jobs",
         "These jobs have failed for good, or their undo has. Their work is not done, and the store forgets them after some time.",
-        "Read their errors: loom jobs list QUEUE --state dead. Fix the cause, and use loom jobs retry, which begins an undone job anew. Or forget them: loom jobs purge QUEUE --state dead."
+        "Read their errors: loom jobs list QUEUE --state dead. Fix the cause, and use loom jobs retry, which goes on from the step that has failed, or says why it cannot. Or forget them: loom jobs purge QUEUE --state dead."
     );
 
     public static readonly Check JobsAwaitUndo = Add(
         "jobs-await-undo",
-        "A dead job has left its work half done",
-        "Its undo or its clean-up has failed, or has not run. What the job has done, such as a payment, is still in effect. The store keeps the job until a person decides.",
-        "Read the errors: loom jobs list QUEUE --state dead. Fix the cause, and use loom jobs retry. If you have done a failed undo by hand, use loom jobs skip-undo."
+        "A job has left its work half done",
+        "Its undo or its clean-up has failed or has not run, or a step has begun and is neither finished nor undone. What the job has done, such as a payment, may still be in effect.",
+        "Read the errors: loom jobs list QUEUE --half-done. For a failed undo, fix the cause and use loom jobs retry. If you have dealt with the undo or the step by hand, use loom jobs skip-undo."
     );
 
     public static readonly Check JobsParked = Add(
         "jobs-parked",
         "A queue has parked jobs",
-        "The workflow of these jobs has a bug, or their data cannot be read. Nothing is undone, and they do not continue until the application is fixed.",
-        "Read their errors: loom jobs list QUEUE --state parked. Deploy a fix, and the jobs continue by themselves."
+        "The workflow of these jobs has a bug, or their data cannot be read. Nothing is undone, and they do not continue until the application is fixed. Or work that may run only once was interrupted, and its outcome is unknown.",
+        "Read their errors: loom jobs list QUEUE --state parked. Deploy a fix, and the jobs continue by themselves. For an unknown outcome, check the other system, and use loom jobs confirm if the work was done, or else loom jobs retry."
     );
 
     public static readonly Check JobsWithoutWorker = Add(
@@ -508,11 +508,11 @@ internal static class Checks
         "Compare loom jobs list QUEUE with loom jobs status --workers. Start a worker that has handlers for these kinds, or cancel the jobs. If the workers are meant to be off, pause the queue."
     );
 
-    public static readonly Check JobsNotTaken = Add(
-        "jobs-not-taken",
-        "No worker takes the jobs of a queue",
-        "A job has been due for five minutes, and no job of its queue runs. The queue is not paused.",
-        "Start a worker for the queue, and read its log. A worker takes only the kinds that it has handlers for: loom jobs list QUEUE shows the kinds."
+    public static readonly Check JobsOverdue = Add(
+        "jobs-overdue",
+        "A job has been due for five minutes",
+        "It has not started, and its queue is not paused. The workers may be missing, too few, or full of handlers that never return. The finding names the likely cause.",
+        "Look at loom jobs list QUEUE --state running, and at loom jobs status --workers. End a job that hangs with loom jobs terminate. Otherwise start more workers, or raise MaxConcurrency. If the workers are meant to be off, pause the queue."
     );
 
     public static readonly Check QueuePaused = Add(

@@ -17,7 +17,7 @@ internal static class QueueRules
         if (queue.AwaitingUndo > 0)
         {
             yield return Checks.JobsAwaitUndo.Warning(
-                $"The queue {queue.Name} has {Words.Count(queue.AwaitingUndo, "dead job")} whose undo or clean-up is not done."
+                $"The queue {queue.Name} has {Words.Count(queue.AwaitingUndo, "job")} whose work is half done."
             );
         }
 
@@ -37,10 +37,10 @@ internal static class QueueRules
             );
         }
 
-        if (queue.StalledSeconds >= QueueReport.StalledTooLong)
+        if (queue.OldestDueSeconds >= QueueReport.DueTooLong)
         {
-            yield return Checks.JobsNotTaken.Warning(
-                $"A job of the queue {queue.Name} has been due for {Words.Time(1000 * queue.StalledSeconds)}, and no job runs."
+            yield return Checks.JobsOverdue.Warning(
+                $"{queue.OldestDue} of the queue {queue.Name} has been due for {Words.Time(1000 * queue.OldestDueSeconds)}. {queue.OldestDueCause}"
             );
         }
 

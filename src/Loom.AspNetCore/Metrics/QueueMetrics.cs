@@ -29,17 +29,19 @@ internal static class QueueMetrics
             Sample("cancelled", queue.Cancelled);
         }
 
-        Gauge("loom_queue_jobs_awaiting_undo", "Dead jobs whose undo or clean-up has failed, or has not run.", queue =>
-            queue.AwaitingUndo
+        Gauge(
+            "loom_queue_jobs_awaiting_undo",
+            "Jobs with an undo or a clean-up that is not done, or with an unfinished step.",
+            queue => queue.AwaitingUndo
         );
         Gauge("loom_queue_jobs_without_worker", "Open jobs that no living worker takes; 0 during a pause.", queue =>
             queue.WithoutWorker
         );
         Gauge("loom_queue_paused", "1: no worker begins a job of the queue.", queue => queue.IsPaused ? 1 : 0);
         Gauge(
-            "loom_queue_stalled_seconds",
-            "How long a job has been due while no job of the queue runs; 0 during a pause.",
-            queue => queue.StalledSeconds
+            "loom_queue_oldest_due_seconds",
+            "How long the oldest due job has waited to start; 0 during a pause.",
+            queue => queue.OldestDueSeconds
         );
 
         void Gauge(string name, string help, Func<QueueReport, double> value)

@@ -54,8 +54,10 @@ internal static class OperationRequests
     private static bool ReadsFewKeys(Operation read) =>
         read switch
         {
-            // A query that counts its range passes all keys in spite of its limit, and would hold up the other calls.
-            RangeOperation { Query: { Limit: > 0 and <= FewKeys, SkipsCount: true, CountOnly: false } } => true,
+            // A query that counts or sorts its range passes all keys in spite of its limit, and would hold up the other
+            // calls.
+            RangeOperation { Query: { Limit: > 0 and <= FewKeys, SkipsCount: true, CountOnly: false } query } =>
+                query.SortTarget == SortTarget.Key,
             NestedOperation { Transaction: { Compares.Count: 0, Success: { Count: <= FewKeys } reads } } => reads.All(
                 ReadsOneKey
             ),

@@ -333,6 +333,12 @@ internal static class ErrorTable
             "The store is nearly full. New jobs may fill only four fifths of the quota, and the steps of jobs nine tenths, because finishing a job needs space too.",
             "Let the workers finish queued work, cancel and remove some, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
         ),
+        new(
+            LoomErrorCode.RetryRefused,
+            "retry refused",
+            "The job cannot go on from where it has stopped, because steps were undone or a clean-up has run. Or a restart would repeat steps that were not undone. Nothing was changed.",
+            "Read the reason. If the clean-up has reversed nothing: loom jobs retry --after-clean-up. To start anew: loom jobs restart, which first shows the steps that it would repeat."
+        ),
     ];
 
     private static readonly Dictionary<LoomErrorCode, LoomError> ByCode = All.ToDictionary(error => error.Code);

@@ -266,4 +266,9 @@ public enum LoomErrorCode
     /// The store is too full for new jobs, because the rest of its quota is kept for running ones. Nothing was applied.
     /// </summary>
     BacklogFull = 1151,
+
+    /// <summary>
+    /// A retry or a restart of a job would repeat a step, or go on from one that was reversed. Nothing was changed.
+    /// </summary>
+    RetryRefused = 1152,
 }

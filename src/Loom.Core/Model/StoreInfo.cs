@@ -32,4 +32,7 @@ public sealed record StoreInfo
     /// fail.
     /// </summary>
     public bool HasQuorum { get; init; }
+
+    /// <summary>The cluster's quota in bytes, or 0 if it is unknown.</summary>
+    internal long QuotaBytes { get; init; }
 }

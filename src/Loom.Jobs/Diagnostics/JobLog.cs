@@ -121,11 +121,39 @@ internal static partial class JobLog
     public static partial void StepAbandoned(this ILogger log, string step, string job, string queue);
 
     [LoggerMessage(
+        3118,
+        LogLevel.Warning,
+        "The job {Job} in {Queue} has left its work half done. {Report} Check its effect."
+    )]
+    public static partial void StepUnfinished(this ILogger log, string job, string queue, string report);
+
+    [LoggerMessage(
         3117,
         LogLevel.Warning,
         "The job {Job} in {Queue} is done, and has not read {Count} of its signals."
     )]
     public static partial void SignalsUnread(this ILogger log, string job, string queue, int count);
+
+    [LoggerMessage(
+        3190,
+        LogLevel.Warning,
+        "No living worker can run the payload of the kind {Kind} that a newer version has stored for the schedule {Schedule} in {Queue}. This worker enqueues the payload of its own definition. To store that definition, raise JobScheduleOptions.Version."
+    )]
+    public static partial void ScheduleRolledBack(this ILogger log, string schedule, string queue, string kind);
+
+    [LoggerMessage(
+        3191,
+        LogLevel.Warning,
+        "The queue {Queue} may remember {Bound} ids of done jobs, so this worker forgets the oldest tenth before IdRetention has passed. They were done from {DoneAt:u} on, and would run again if enqueued again. Raise the quota, or shorten IdRetention."
+    )]
+    public static partial void IdsForgotten(this ILogger log, string queue, long bound, DateTimeOffset? doneAt);
+
+    [LoggerMessage(
+        3192,
+        LogLevel.Warning,
+        "The store is full, so the done job {Job} in {Queue} is deleted with its id. It would run again if enqueued again."
+    )]
+    public static partial void IdNotRemembered(this ILogger log, string job, string queue);
 
     [LoggerMessage(
         3160,
@@ -139,11 +167,4 @@ internal static partial class JobLog
         DateTimeOffset stored,
         DateTimeOffset next
     );
-
-    [LoggerMessage(
-        3166,
-        LogLevel.Warning,
-        "A worker of {Queue} has cancelled its handlers, because no heartbeat was confirmed for {Timeout}. Their jobs run again. For the next {Pause}, it relies on LeaseTimeToLive alone. If this process or its network often pauses for so long, raise SilenceTimeout."
-    )]
-    public static partial void HeartbeatsMissed(this ILogger log, string queue, TimeSpan timeout, TimeSpan pause);
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Text.Json;
 using Loom;
 using Loom.Core.Records;
 using Loom.Jobs;
@@ -173,14 +174,7 @@ public static class LoomBuilderJobExtensions
     )
     {
         ArgumentNullException.ThrowIfNull(payload);
-        return AddSchedule(
-            builder,
-            queue,
-            name,
-            cron,
-            store => StoreJson.Of<T>(store.JsonOptions).Serialize(payload),
-            JobScheduleOptions.For<T>(options)
-        );
+        return AddSchedule(builder, queue, name, cron, payload, JobScheduleOptions.For<T>(options));
     }
 
     /// <summary>
@@ -212,24 +206,29 @@ public static class LoomBuilderJobExtensions
     /// Adds the hosted service that stores a schedule. The payload is serialized only when the host is built, because
     /// the store's JSON options are not known before.
     /// </summary>
-    private static LoomBuilder AddSchedule(
+    private static LoomBuilder AddSchedule<T>(
         LoomBuilder builder,
         string queue,
         string name,
         string cron,
-        Func<ILoomStore, ReadOnlyMemory<byte>> payload,
+        T payload,
         JobScheduleOptions options
     )
     {
         JobKeys.CheckName(queue, nameof(queue));
         JobSchedule schedule = Timetable.Checked(name, cron, default, options, TimeProvider.System.GetUtcNow());
+        HostSchedule Define(IServiceProvider provider)
+        {
+            JsonSerializerOptions? json = builder.GetStore(provider).JsonOptions;
+            byte[] bytes = StoreJson.Of<T>(json).Serialize(payload).ToArray();
+            return new(schedule with { Payload = bytes }, stored => JobValues.CanRead<T>(stored, json));
+        }
+
         builder.AddJobs();
+        builder.Services.AddKeyedSingleton((builder.Name, queue), (provider, _) => Define(provider));
         builder.Services.AddSingleton<IHostedService>(provider => new JobScheduleService(
             QueueFor(builder, schedule, provider, queue),
-            schedule with
-            {
-                Payload = payload(builder.GetStore(provider)).ToArray(),
-            },
+            Define(provider).Schedule,
             provider.GetService<ILoggerFactory>()?.CreateLogger(JobLog.Category) ?? NullLogger.Instance
         )
         {

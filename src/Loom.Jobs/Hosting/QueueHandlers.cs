@@ -44,6 +44,7 @@ internal sealed class QueueHandlers(string queue, string? store = null)
         JobWorkerOptions options = Options.Checked();
         options.Kinds = Kinds;
         options.WorkflowVersions = Versions;
+        options.Schedules = [.. services.GetKeyedServices<HostSchedule>((store, queue))];
         options.LoggerFactory ??= services.GetService<ILoggerFactory>();
         options.OnDead = async (job, token) =>
         {

@@ -32,7 +32,7 @@ public static class WorkflowReplay
         await BlockedWorkflow
             .WatchAsync(Task.Run(() => replay.Advance(limit: null)), () => replay)
             .ConfigureAwait(false);
-        Exception? fault = replay.Outdated() ?? replay.Fault ?? replay.Departure() ?? replay.ChangedInput;
+        Exception? fault = replay.Outdated() ?? replay.Fault ?? replay.Departure();
         if ((fault?.Message ?? MissingUndo(replay)) is { } problem)
         {
             throw new InvalidOperationException(

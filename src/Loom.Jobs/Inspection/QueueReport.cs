@@ -5,8 +5,8 @@ namespace Loom.Jobs;
 /// </summary>
 internal sealed record QueueReport
 {
-    /// <summary>After how many seconds a stalled queue is worth a warning.</summary>
-    public const int StalledTooLong = 300;
+    /// <summary>After how many seconds a job that is due is worth a warning.</summary>
+    public const int DueTooLong = 300;
 
     public string Name { get; set; } = "";
 
@@ -16,7 +16,7 @@ internal sealed record QueueReport
 
     public long Parked { get; set; }
 
-    /// <summary>How many of the dead jobs have an undo or a clean-up that has failed, or has not run.</summary>
+    /// <summary>How many jobs are half done (<see cref="JobInfo.IsHalfDone"/>).</summary>
     public long AwaitingUndo { get; set; }
 
     /// <inheritdoc cref="UnservedJobs.Count"/>
@@ -36,8 +36,14 @@ internal sealed record QueueReport
     public int? Limit { get; set; }
 
     /// <summary>
-    /// For how many seconds a job has been due while no job runs. It is 0 if a job runs, if none is due, or if the
-    /// queue is paused or has a rate limit.
+    /// For how many seconds the oldest due job has waited (see <see cref="OverdueJobs"/>). It is 0 if none is due, or if
+    /// the queue is paused.
     /// </summary>
-    public double StalledSeconds { get; set; }
+    public double OldestDueSeconds { get; set; }
+
+    /// <inheritdoc cref="OverdueJob.Subject"/>
+    public string? OldestDue { get; set; }
+
+    /// <inheritdoc cref="OverdueJob.Cause"/>
+    public string? OldestDueCause { get; set; }
 }

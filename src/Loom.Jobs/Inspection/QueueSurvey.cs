@@ -8,9 +8,6 @@ internal static class QueueSurvey
 {
     public const int MostQueues = 50;
 
-    // How many ready jobs, and how many timers, are read to find a job that is due.
-    private const int Sample = 20;
-
     public static TransactionRunner Local(ILoomStore store) => JobReads.RunnerOf(store, ReadConsistency.Local);
 
     /// <summary>
@@ -65,8 +62,14 @@ internal static class QueueSurvey
     {
         JobQueueStatus status = await queue.GetStatusAsync(token).ConfigureAwait(false);
         StoreInfo info = await store.GetInfoAsync(token).ConfigureAwait(false);
-        bool isIdle =
-            !info.IsPausedAfterRestore && status is { Waiting: > 0, Running: 0, IsPaused: false, RateLimit: null };
+        bool isPaused = status.IsPaused || info.IsPausedAfterRestore;
+        OverdueJob? oldest = null;
+        if (!isPaused)
+        {
+            IReadOnlyList<JobWorkerInfo> workers = await queue.ListWorkersAsync(token).ConfigureAwait(false);
+            oldest = new OverdueJobs(store, queue.Keys, workers).FindOldest();
+        }
+
         UnservedJobs unserved = await UnservedJobs.ReadAsync(queue, status, token).ConfigureAwait(false);
         return new QueueReport
         {
@@ -82,42 +85,9 @@ internal static class QueueSurvey
             Cancelled = status.Cancelled,
             IsPaused = status.IsPaused,
             Limit = status.ConcurrencyLimit,
-            StalledSeconds = isIdle ? LongestDue(store, queue.Keys) : 0,
+            OldestDueSeconds = oldest?.Age.TotalSeconds ?? 0,
+            OldestDue = oldest?.Subject,
+            OldestDueCause = oldest?.Cause,
         };
-    }
-
-    /// <summary>
-    /// Returns for how many seconds the longest waiting job of a queue has been due, going by a sample of its jobs. The
-    /// sample includes delayed jobs in <see cref="JobKeys.Later"/>, because without a worker no timer fires, and a due
-    /// job stays there.
-    /// </summary>
-    private static double LongestDue(ILoomLocalStore store, JobKeys keys)
-    {
-        DateTimeOffset now = store.Time.GetUtcNow();
-        IEnumerable<KeyValue> later = store
-            .Range(new(keys.Timer.All) { Limit = Sample, KeysOnly = true })
-            .KeyValues.Select(pair =>
-                keys.TimerOf(pair.Key) is { } timer && timer.Time <= now ? store.Get(keys.Later[timer.Id]) : null
-            )
-            .OfType<KeyValue>();
-        JobRecord[] records =
-        [
-            .. store
-                .Range(new(keys.Ready.All) { Limit = Sample })
-                .KeyValues.Concat(later)
-                .Select(pair => JobRecord.Read(pair.Value)),
-        ];
-
-        // A job that waits behind an earlier one of its order key is not stalled. A job that has already run is the
-        // first of its order key.
-        HashSet<string?> heldUp = [.. records.Where(record => record.DueAt > now).Select(record => record.OrderKey)];
-        return records
-            .Where(record =>
-                record is not { OrderKey: { } key, Worker: null }
-                || !(heldUp.Contains(key) || store.Get(keys.Order[key]) is not null)
-            )
-            .Select(record => (now - (record.DueSince ?? record.CreatedAt)).TotalSeconds)
-            .Append(0)
-            .Max();
     }
 }

@@ -45,7 +45,7 @@ internal readonly record struct UnservedJobs
         return kinds.Count == 0 ? default : new() { Count = kinds.Count, Kinds = string.Join(", ", named) };
     }
 
-    /// <summary>Any client may have written a kind, and it is shown on an operator's terminal.</summary>
-    private static string Printable(string kind) =>
-        string.Concat(kind.Take(MaxKindLength).Select(one => char.IsControl(one) ? '?' : one));
+    /// <summary>Any client may have written a kind or an id, and it is shown on an operator's terminal.</summary>
+    public static string Printable(string name) =>
+        string.Concat(name.Take(MaxKindLength).Select(one => char.IsControl(one) ? '?' : one));
 }

@@ -19,12 +19,15 @@ public sealed record JobDetails : ILoomResult
 
     /// <summary>
     /// The value that the handler gave to <see cref="JobContext.SetResult{T}"/>, as bytes. It is empty until the job is
-    /// done, and if the handler set none.
+    /// done, if the handler set none, and after <see cref="JobWorkerOptions.DoneRetention"/>.
     /// </summary>
     public ReadOnlyMemory<byte> Result { get; init; }
 
     /// <summary>The JSON options of the store from which the job was read.</summary>
     internal JsonSerializerOptions? JsonOptions { get; init; }
+
+    /// <summary>Whether the job's retention has ended, and the queue only remembers that it is done.</summary>
+    internal bool IsOnlyId { get; init; }
 
     /// <summary>Deserializes the payload, for example to inspect a dead job.</summary>
     /// <exception cref="LoomException">
@@ -44,7 +47,8 @@ public sealed record JobDetails : ILoomResult
     /// <summary>Deserializes the result of a job that is done.</summary>
     /// <returns>The result, or the default of the type if the handler set none.</returns>
     /// <exception cref="InvalidOperationException">
-    /// The job is not done. The message has its state and its last error.
+    /// The job is not done, or its result was deleted after <see cref="JobWorkerOptions.DoneRetention"/>. The message
+    /// says which.
     /// </exception>
     /// <exception cref="LoomException">
     /// UnreadableRecord: the type cannot hold the whole result, as after a rename.
@@ -55,6 +59,13 @@ public sealed record JobDetails : ILoomResult
         {
             throw new InvalidOperationException(
                 $"The job {Info.Id} has no result: its state is {Info.State}. Check Info.State first. Last error: {Info.Error ?? "none"}"
+            );
+        }
+
+        if (IsOnlyId)
+        {
+            throw new InvalidOperationException(
+                $"The job {Info.Id} was done at {Info.EndedAt:u}, and its result is deleted. To keep results longer, raise JobWorkerOptions.DoneRetention."
             );
         }
 

@@ -22,6 +22,9 @@ public sealed record JobFilter
     /// <summary>Matches the jobs whose last error contains this text, ignoring case.</summary>
     public string? ErrorContains { get; init; }
 
+    /// <summary>Matches the jobs whose <see cref="JobInfo.IsHalfDone"/> has this value.</summary>
+    public bool? IsHalfDone { get; init; }
+
     /// <summary>Creates a filter that matches all jobs in one state.</summary>
     public static implicit operator JobFilter(JobState state) => new() { State = state };
 
@@ -32,6 +35,7 @@ public sealed record JobFilter
     internal bool Matches(JobRecord job) =>
         (State is null || State == job.ShownState)
         && (Kind ?? job.Kind) == job.Kind
+        && (IsHalfDone ?? job.IsHalfDone) == job.IsHalfDone
         && (
             OrderOrConcurrencyKey is null
             || OrderOrConcurrencyKey == job.OrderKey
@@ -39,7 +43,7 @@ public sealed record JobFilter
         )
         && (
             ErrorContains is null
-            || $"{(job.IsParked ? job.Unread : null)}\n{job.UndoError}\n{job.Error}".Contains(
+            || $"{(job.IsParked ? job.Unread : null)}\n{job.UndoError}\n{job.Error}\n{job.Report}".Contains(
                 ErrorContains,
                 StringComparison.OrdinalIgnoreCase
             )

@@ -43,8 +43,26 @@ public sealed record JobInfo
     /// </summary>
     public JobState? EndsAs { get; init; }
 
-    /// <summary>Whether steps of the job were undone, so that a retry starts from the beginning.</summary>
+    /// <summary>
+    /// Whether finished steps of the job or of its children were undone. Such a job cannot be retried, but only restarted.
+    /// </summary>
     public bool IsUndone { get; init; }
+
+    /// <summary>Why <see cref="JobQueue.RetryAsync"/> would refuse this ended job, or null if it would not.</summary>
+    public string? RetryRefusal { get; init; }
+
+    /// <summary>
+    /// Whether the job has left work half done, so that a person must look at it: an undo or a clean-up has failed or
+    /// has not run, or a step has begun and is neither finished nor undone. <see cref="Error"/> says which. Even a job
+    /// that is done can have such a step, if a race has interrupted it.
+    /// </summary>
+    public bool IsHalfDone { get; init; }
+
+    /// <summary>
+    /// Whether the job is parked because the last attempt that its handler or a step may have was interrupted. Check
+    /// whether that work was done, and then call <c>ConfirmAsync</c>, <c>RetryAsync</c> or <c>CancelAsync</c>.
+    /// </summary>
+    public bool IsOutcomeUnknown { get; init; }
 
     /// <summary>The date at which the job fails unless it has ended, or null if it has no deadline.</summary>
     public DateTimeOffset? Deadline { get; init; }

@@ -24,7 +24,7 @@ internal sealed class JobKeys
     private const string Children = "children/";
     private const int TimeDigits = 15;
     private const int MaxIdLength = 512;
-    private const int MaxNameLength = 200;
+    public const int MaxNameLength = 200;
 
     private readonly string root;
 
@@ -39,6 +39,7 @@ internal sealed class JobKeys
         Parked = new(root + "/live/parked/") { State = JobState.Parked };
         Later = new(root + "/later/");
         Done = new(root + "/done/") { State = JobState.Done };
+        Remembered = new(root + "/remembered/") { State = JobState.Done };
         Dead = new(root + "/dead/") { State = JobState.Dead };
         Cancelled = new(root + "/cancelled/") { State = JobState.Cancelled };
     }
@@ -72,10 +73,16 @@ internal sealed class JobKeys
     /// </summary>
     public Family Parked { get; }
 
-    /// <summary>The key prefix that has a mark for each dead job that awaits an undo, so that they can be counted.</summary>
+    /// <summary>The key prefix that has a mark for each job that is half done, so that they can be counted.</summary>
     public Family AwaitsUndo => field ??= new(root + "/awaits-undo/");
 
     public Family Done { get; }
+
+    /// <summary>
+    /// The key prefix of the small records that keep the ids of done jobs taken (rule J19). Lists and counts leave them
+    /// out.
+    /// </summary>
+    public Family Remembered { get; }
 
     public Family Dead { get; }
 
@@ -183,12 +190,12 @@ internal sealed class JobKeys
         name.Length is > 0 and <= MaxNameLength && !name.Any(c => c == '/' || char.IsControl(c));
 
     /// <summary>
-    /// Returns the key prefixes, one for each state, under which the job with this id may be stored. At most one of
-    /// them has it.
+    /// Returns the key prefixes, one for each state, under which the job with this id may be stored. The first one that
+    /// has it counts, because a job that is done may already have its record under <see cref="Remembered"/>.
     /// </summary>
     public Family[] FoldersOf(string id) =>
         ParentOf(id) is null
-            ? [Ready, Running, Later, Parked, Done, Dead, Cancelled]
+            ? [Ready, Running, Later, Parked, Done, Dead, Cancelled, Remembered]
             : [Ready, Running, Later, Parked, Done, FailedChild];
 
     /// <summary>Returns the key prefix of the job that a watched key stands for, or null if it is no job's record.</summary>
@@ -247,7 +254,7 @@ internal sealed class JobKeys
 
     /// <summary>
     /// Returns the key prefix of the signals that a job has read. Each start of the job has a
-    /// <see cref="Family.Part"/>, so that a retry from the top can read them again.
+    /// <see cref="Family.Part"/>, so that a restart can read them again.
     /// </summary>
     public Family TakenSignalsOf(JobRecord job) => new(DataOf(job).Text("taken-signals/"));
 

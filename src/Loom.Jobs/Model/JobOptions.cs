@@ -19,9 +19,9 @@ public sealed record JobOptions
     private readonly int? maxAttempts;
 
     /// <summary>
-    /// The id of the job, which prevents duplicates: 1 to 512 characters. An id is taken as long as the queue keeps its
-    /// job, also after the job has ended. So a repeated enqueue adds no second job. By default Loom
-    /// generates an id.
+    /// The id of the job, which prevents duplicates: 1 to 512 characters. It stays taken after the job is done, by
+    /// default for 7 days (<see cref="JobWorkerOptions.IdRetention"/>). So a repeated enqueue adds no second job. By
+    /// default Loom generates an id.
     /// </summary>
     public string? Id { get; init; }
 
@@ -99,7 +99,8 @@ public sealed record JobOptions
 
     /// <summary>
     /// How many attempts the job may use before it has failed for good. It is also the default for each step. An
-    /// attempt whose worker stopped, died or was cut off does not count, so even with 1 a handler may start again.
+    /// attempt whose worker stopped, died or was cut off does not count, unless the value is 1. That means at most once,
+    /// for the handler and for each step: the job is then parked with <see cref="JobInfo.IsOutcomeUnknown"/>.
     /// The default is 30, which lasts more than a day with the default delays.
     /// </summary>
     public int MaxAttempts

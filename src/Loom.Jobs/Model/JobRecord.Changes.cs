@@ -13,12 +13,12 @@ internal sealed partial record JobRecord
     private const int MaxShortTextLength = 200;
 
     // One death of a worker says nothing about its jobs. Only repeated deaths make a job suspect (rule J4).
-    private const int DeathsBeforeAlone = 2;
+    private const int DeathsBeforeSuspect = 2;
     private const int DeathsBeforeDead = 4;
 
-    // A long job that makes progress gets a higher limit, because its servers may die for other reasons. Its wait
-    // doubles after each death, so by default these deaths take at least two hours.
-    private const int DeathsWithProgressBeforeDead = 10;
+    // A job that has made progress, or has run beside others, gets a higher limit, because its servers may die for other
+    // reasons. Its wait doubles after each death, so by default these deaths take at least two hours.
+    private const int DeathsWithOtherCausesBeforeDead = 10;
 
     // A job that freezes its process without killing it leaves no dead worker behind. So that it still ends, further
     // takeovers use up its attempts.
@@ -30,17 +30,16 @@ internal sealed partial record JobRecord
     /// </summary>
     private static readonly TimeSpan ReleaseLeadTime = TimeSpan.FromMinutes(1);
 
-    /// <summary>Since when this waiting job could have run, or null if that is unknown, as after a takeover.</summary>
+    /// <summary>Since when this waiting job could have run, or null if that is unknown.</summary>
     public DateTimeOffset? DueSince => DueAt ?? WokenAt ?? (Worker is null ? CreatedAt : null);
 
     /// <summary>Whether the job has not ended: it is waiting or running.</summary>
     public bool IsOpen => State is JobState.Waiting or JobState.Running;
 
     /// <summary>
-    /// Whether the job must run with no other job beside it in its worker, because it may be what kills its workers
-    /// (rule J4).
+    /// Whether the job may be what kills its workers, and so must not run beside another such job (rule J4).
     /// </summary>
-    public bool RunsAlone => Suspects.AsSpan().Count(' ') + 1 >= DeathsBeforeAlone;
+    public bool IsSuspect => Suspects.AsSpan().Count(' ') + 1 >= DeathsBeforeSuspect;
 
     /// <summary>
     /// Whether the job is dead with steps that are not undone. Such a job must be kept, because it is the only record
@@ -118,6 +117,9 @@ internal sealed partial record JobRecord
             WaitsFor = null,
             WokenAt = null,
             Unread = null,
+            InDoubt = null,
+            Verdict = JobVerdict.None,
+            Result = default,
             ClaimedAt = now,
             Worker = worker,
             WorkerId = workerId,
@@ -164,7 +166,7 @@ internal sealed partial record JobRecord
 
     /// <summary>
     /// Returns the record of a running job whose worker has died. The more workers have died with the job in a row, the
-    /// more carefully it is treated: it runs again at once, or after a wait and alone, or it is dead (rule J4).
+    /// more carefully it is treated: it runs again at once, or after a wait as a suspect, or it is dead (rule J4).
     /// The lost run does not count as an attempt.
     /// </summary>
     /// <param name="suspects">The ids of the workers whose deaths count against the job, including this worker.</param>
@@ -174,9 +176,24 @@ internal sealed partial record JobRecord
     /// one.
     /// </param>
     /// <param name="now">The cluster's date.</param>
-    public JobRecord Orphaned(string[] suspects, bool hasProgressed, TimeSpan delay, DateTimeOffset now)
+    /// <param name="hadNeighbours">Whether the worker has held other jobs too.</param>
+    public JobRecord Orphaned(
+        string[] suspects,
+        bool hasProgressed,
+        TimeSpan delay,
+        DateTimeOffset now,
+        bool hadNeighbours = false
+    )
     {
         string error = $"The worker {Worker} stopped answering during the last attempt.";
+
+        // A running job is bound to die only at its deadline, or because its record is forged (rule J15).
+        bool isForged = EndsAs == JobState.Dead && !(DeadlineAt <= now);
+        if (IsHandlerAtMostOnce && !isForged)
+        {
+            return HandlerInterrupted(error) with { Takeovers = Takeovers + 1 };
+        }
+
         bool isFree = EndsAs is null && (hasProgressed || Takeovers < TakeoversWithoutAttempt);
         JobRecord lost = Noted("The worker died, or lost its lease.", now) with
         {
@@ -184,7 +201,8 @@ internal sealed partial record JobRecord
             Takeovers = Takeovers + 1,
             Attempts = isFree ? Math.Max(0, Attempts - 1) : Attempts,
         };
-        bool killsWorkers = suspects.Length >= (hasProgressed ? DeathsWithProgressBeforeDead : DeathsBeforeDead);
+        bool mayHaveOtherCause = hasProgressed || hadNeighbours;
+        bool killsWorkers = suspects.Length >= (mayHaveOtherCause ? DeathsWithOtherCausesBeforeDead : DeathsBeforeDead);
         if (EndsAs is not null && killsWorkers)
         {
             return lost.UndoFailed(error, now);
@@ -203,8 +221,8 @@ internal sealed partial record JobRecord
                 : lost.Stopping(JobState.Dead, error);
         }
 
-        TimeSpan pause = hasProgressed ? delay * Math.Pow(2, suspects.Length - DeathsBeforeAlone) : delay;
-        return lost.RunsAlone ? lost with { DueAt = now + pause, Error = lost.Error ?? error } : lost;
+        TimeSpan pause = mayHaveOtherCause ? delay * Math.Pow(2, suspects.Length - DeathsBeforeSuspect) : delay;
+        return lost.IsSuspect ? lost with { DueAt = now + pause, Error = lost.Error ?? error } : lost;
     }
 
     /// <summary>
@@ -221,15 +239,22 @@ internal sealed partial record JobRecord
     /// Returns the record of a job that a caller ends by force. If the job is running, storing this record ends its
     /// worker's claim.
     /// </summary>
-    public JobRecord Terminated(JobTermination how, DateTimeOffset now) =>
-        (IsOpen ? this : Revived(now)).Stopping(JobState.Cancelled, "A caller has ended the job by force.") with
+    public JobRecord Terminated(JobTermination how, DateTimeOffset now)
+    {
+        JobRecord open = IsOpen ? this : Revived(now);
+        return open.CancelledByCaller("A caller has ended the job by force.") with
         {
             State = JobState.Waiting,
             Termination = how > Termination ? how : Termination,
             Round = Round + 1,
             DueAt = null,
             Next = default,
+            RetryRefusal =
+                EndsAs is not null && HasSteps
+                    ? "It was ended by force while it was being stopped, so an undo or a clean-up may have run."
+                    : null,
         };
+    }
 
     /// <summary>
     /// Returns the record of a job that makes no further progress, and ends in the given state once its steps are
@@ -241,6 +266,7 @@ internal sealed partial record JobRecord
             : this with
             {
                 EndsAs = end,
+                Unfinished = InDoubt == Handler && Verdict != JobVerdict.Repeat ? HandlerUnfinished : Unfinished,
                 Error = error is null ? Error : Cut(error),
                 DueAt = null,
                 WaitsFor = null,
@@ -290,14 +316,14 @@ internal sealed partial record JobRecord
             : job;
 
     /// <summary>Returns the job that waits to replace this one, or null if there is none.</summary>
-    public JobRecord? Replacement() => Next.IsEmpty ? null : Read(Next);
+    public JobRecord? Replacement() => Next.IsEmpty ? null : Read(Next).WithReportOf(this);
 
     /// <summary>
     /// Returns the job that replaces this one now. It returns null if there is none, or if the replacement must still
-    /// wait, because this job is running, is in the middle of its steps, or needs an undo.
+    /// wait, because this job is running, is in the middle of its steps, is in doubt, or needs an undo.
     /// </summary>
     public JobRecord? Successor() =>
-        AwaitsUndo || State == JobState.Running || (IsOpen && HasSteps) ? null : Replacement();
+        AwaitsUndo || State == JobState.Running || (IsOpen && (HasSteps || InDoubt is not null)) ? null : Replacement();
 
     /// <summary>
     /// Returns the record of an ended job that runs again, with all its attempts. If an undo has failed, the job stays
@@ -314,8 +340,11 @@ internal sealed partial record JobRecord
             Turn = 0,
             Suspects = null,
             Causes = null,
+            RetryRefusal = null,
+            IgnoresCleanUp = IgnoresCleanUp && UndoError is not null,
             UndoError = EndsAs is null ? null : UndoError,
             IsStoppedByParent = false,
+            IsCancelledByCaller = IsCancelledByCaller && EndsAs is not null,
             Termination = EndsAs is null ? JobTermination.None : Termination,
             DueAt = null,
             WokenAt = now,
@@ -327,7 +356,29 @@ internal sealed partial record JobRecord
         };
 
     /// <summary>
-    /// Returns the record of a job that starts again from the top. Storing it deletes the job's journal and its
+    /// Returns the record of an ended job that a caller has retried. Its unfinished steps run again, so they are
+    /// reported anew if it ends with them once more. A handler that may run only once is first parked for a decision.
+    /// </summary>
+    /// <param name="now">The cluster's date.</param>
+    /// <param name="ignoresCleanUp">The value for <see cref="IgnoresCleanUp"/>.</param>
+    public JobRecord Retried(DateTimeOffset now, bool ignoresCleanUp)
+    {
+        JobRecord revived = Revived(now);
+        if (InDoubt == Handler && Verdict == JobVerdict.None)
+        {
+            revived = revived.InDoubtAbout(Handler, OnlyAttemptLost);
+        }
+
+        return revived with
+        {
+            RetryRound = revived.Round,
+            IgnoresCleanUp = revived.IgnoresCleanUp || ignoresCleanUp,
+            Unfinished = UndoError is null ? null : Unfinished,
+        };
+    }
+
+    /// <summary>
+    /// Returns the record of a job that starts anew. Storing it deletes the job's journal and its
     /// progress.
     /// </summary>
     public JobRecord Restarted() =>
@@ -346,7 +397,7 @@ internal sealed partial record JobRecord
     /// still knows the ids of the signals that were sent to that job.
     /// </summary>
     public JobRecord InPlaceOf(JobRecord ended) =>
-        this with
+        WithReportOf(ended) with
         {
             Nonce = ended.Nonce,
             Restarts = ended.Restarts + 1,
@@ -354,11 +405,29 @@ internal sealed partial record JobRecord
             WokenAt = CreatedAt,
         };
 
+    /// <summary>
+    /// Returns what is kept of a done job while its id stays taken: its kind, its times and its attempts.
+    /// </summary>
+    public JobRecord OnlyId() =>
+        new()
+        {
+            State = JobState.Done,
+            IsOnlyId = true,
+            Kind = Kind,
+            Nonce = Nonce,
+            Restarts = Restarts,
+            CreatedAt = CreatedAt,
+            EndedAt = EndedAt,
+            Attempts = Attempts,
+            MaxAttempts = MaxAttempts,
+        };
+
     private static string FirstLine(string? text) =>
         Cut((text ?? "").TrimStart(), MaxShortTextLength).Split('\r', '\n')[0];
 
+    /// <remarks>A job in doubt waits for its person, because the deadline would undo an order that may be paid.</remarks>
     private JobRecord Overdue(DateTimeOffset now) =>
-        DeadlineAt <= now && IsOpen
+        DeadlineAt <= now && IsOpen && InDoubt is null
             ? Stopping(JobState.Dead, $"The job has passed its deadline of {DeadlineAt:u}.")
             : this;
 

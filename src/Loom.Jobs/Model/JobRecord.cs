@@ -18,6 +18,9 @@ internal sealed partial record JobRecord
     /// <summary>The due time of a job that only a signal or a child can wake.</summary>
     public static readonly DateTimeOffset Never = DateTimeOffset.MaxValue;
 
+    /// <summary>The value of <see cref="InDoubt"/> that stands for the handler of a plain job.</summary>
+    public const string Handler = "";
+
     /// <summary>The job's state. A parked job is Waiting here, because workers may claim it (see <see cref="ShownState"/>).</summary>
     public JobState State { get; set; }
 
@@ -149,7 +152,8 @@ internal sealed partial record JobRecord
     public int Version { get; set; }
 
     /// <summary>
-    /// The version of the workflow that has last started the job again with an empty journal. No older one may run it.
+    /// The newest version of the workflow whose path the job had taken when it last continued as new, or 0. No older one
+    /// may run it, because a step may have moved from one round to the next.
     /// </summary>
     public int MinVersion { get; set; }
 
@@ -166,8 +170,8 @@ internal sealed partial record JobRecord
     public DateTimeOffset? ClaimedAt { get; set; }
 
     /// <summary>
-    /// When a worker must check whether the children of this stopped job still have workers, or null if the job waits
-    /// for none (see <see cref="StrandedChildren"/>).
+    /// When a worker must check whether the children of this job still have workers, or null if no child has to end
+    /// soon (see <see cref="StrandedChildren"/>).
     /// </summary>
     public DateTimeOffset? CheckChildrenAt { get; set; }
 
@@ -225,7 +229,53 @@ internal sealed partial record JobRecord
     /// <summary>Whether the job has ended with steps whose undos have not run, or have not succeeded.</summary>
     public bool HasUndo { get; set; }
 
+    /// <summary>Whether a finished step of the job or of a child was undone, so that the job can never go on.</summary>
     public bool IsUndone { get; set; }
+
+    /// <summary>
+    /// Why a retry of this ended job is refused, or null if it can go on (see <see cref="RetryPlan"/>). Unless the job
+    /// <see cref="IsUndone"/>, a caller may override that.
+    /// </summary>
+    public string? RetryRefusal { get; set; }
+
+    /// <summary>Whether the caller of the last retry has declared that the job's clean-ups have reversed nothing.</summary>
+    public bool IgnoresCleanUp { get; set; }
+
+    /// <summary>
+    /// Names the steps that the job has left behind although they had begun, or null if there are none (rule J18).
+    /// </summary>
+    public string? Unfinished { get; set; }
+
+    /// <summary>
+    /// What <see cref="Unfinished"/> said before the job continued as new or was replaced. No retry can finish those
+    /// steps, so only a person removes this.
+    /// </summary>
+    public string? UnfinishedEarlier { get; set; }
+
+    /// <summary>
+    /// Whether a caller has cancelled this job or an ancestor. Unlike a deadline, a failure or a race, that is a
+    /// decision to undo the job even if an outcome is unknown (rule J17).
+    /// </summary>
+    public bool IsCancelledByCaller { get; set; }
+
+    /// <summary>
+    /// The work that may run at most once and has an unknown outcome: the key of a step in the journal, or
+    /// <see cref="Handler"/>. It is null if there is none. The next claim resets it. A cancelled plain job keeps
+    /// it, so that a retry asks again (rule J17).
+    /// </summary>
+    public string? InDoubt { get; set; }
+
+    /// <summary>
+    /// What a person has decided about the work in <see cref="InDoubt"/>. A confirmed result is in <see cref="Result"/>.
+    /// The next claim resets it, so a decision is never applied to a later attempt.
+    /// </summary>
+    public JobVerdict Verdict { get; set; }
+
+    /// <summary>Whether the caller of the enqueue has chosen the id, which must then outlast the job (rule J19).</summary>
+    public bool HasOwnId { get; set; }
+
+    /// <summary>Whether this is only what is kept of a done job after its retention (see <see cref="OnlyId"/>).</summary>
+    public bool IsOnlyId { get; set; }
 
     /// <summary>Whether the payload is stored under its own key, because it is too large for the record.</summary>
     public bool HasPayload { get; set; }
@@ -302,6 +352,9 @@ internal sealed partial record JobRecord
             WaitDescription = DueAt is null ? null : WaitsFor,
             EndsAs = EndsAs,
             IsUndone = IsUndone,
+            RetryRefusal = RetryRefusal,
+            IsHalfDone = IsHalfDone,
+            IsOutcomeUnknown = IsInDoubt,
             Worker = Worker,
             Error = ErrorToShow(),
             Failures = ReadFailures(),
@@ -373,6 +426,15 @@ internal sealed partial record JobRecord
         job.CheckChildrenAt = fields.Of(job.CheckChildrenAt);
         job.Causes = fields.Of(job.Causes);
         job.OutcomeRevision = fields.Of(job.OutcomeRevision);
+        job.RetryRefusal = fields.Of(job.RetryRefusal);
+        job.IgnoresCleanUp = fields.Of(job.IgnoresCleanUp);
+        job.Unfinished = fields.Of(job.Unfinished);
+        job.UnfinishedEarlier = fields.Of(job.UnfinishedEarlier);
+        job.IsCancelledByCaller = fields.Of(job.IsCancelledByCaller);
+        job.InDoubt = fields.Of(job.InDoubt);
+        job.Verdict = (JobVerdict)fields.Of((int)job.Verdict);
+        job.HasOwnId = fields.Of(job.HasOwnId);
+        job.IsOnlyId = fields.Of(job.IsOnlyId);
     }
 
     private string? ErrorToShow()
@@ -382,9 +444,13 @@ internal sealed partial record JobRecord
             return Unread;
         }
 
-        return UndoError is null || EndsAs is null
-            ? UndoError ?? Error
-            : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}";
+        string? error =
+            UndoError is null || EndsAs is null
+                ? UndoError ?? Error
+                : $"{UndoError}\nThe undo began after: {Error ?? "a cancel"}";
+        return Report is null
+            ? error
+            : $"{error}\n{Report} Check its effect, and then skip the job's undo to clear this report.".TrimStart();
     }
 
     private JobFailure[] ReadFailures()

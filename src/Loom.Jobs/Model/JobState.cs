@@ -31,7 +31,8 @@ public enum JobState
     /// <summary>
     /// The last worker could not run the job, because its workflow has a bug or cannot read its data.
     /// <see cref="JobInfo.Error"/> says why. The job has not ended, and nothing is undone. Each process that starts tries
-    /// it once, so it continues when you deploy a fix.
+    /// it once, so it continues when you deploy a fix. A job with <see cref="JobInfo.IsOutcomeUnknown"/> is parked too,
+    /// but waits for a person.
     /// </summary>
     Parked = 5,
 }

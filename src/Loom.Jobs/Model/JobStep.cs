@@ -9,8 +9,8 @@ public sealed record JobStep
     private readonly ByBytes result;
 
     /// <summary>
-    /// The name that the workflow has given. For a signal it is the kind and the number of the wait, such as
-    /// <c>approve#1</c>.
+    /// The name that the workflow has given. For a signal it is the kind, the key if there is one, and the number of the
+    /// wait, such as <c>approve#1</c> or <c>parcel/a#1</c>.
     /// </summary>
     public required string Name { get; init; }
 

@@ -24,12 +24,11 @@ public enum JobStepKind
     /// <summary>A wait for a condition, which the workflow has made with <c>WaitUntilAsync</c>.</summary>
     Condition = 5,
 
-    /// <summary>The point at which a race or a fan-out has stopped the steps and children of its other branches.</summary>
+    /// <summary>
+    /// The point at which a race or a fan-out has stopped and undone the open steps of its other branches.
+    /// </summary>
     Stop = 6,
 
-    /// <summary>The point at which a race has undone its losers.</summary>
-    Undo = 7,
-
     /// <summary>A clean-up that has failed or was refused. One that succeeds has only the entries of its calls.</summary>
-    CleanUp = 8,
+    CleanUp = 7,
 }

@@ -70,6 +70,20 @@ internal static class JobValues
             )
             : Read<T>(subject, bytes, options);
 
+    /// <summary>Returns whether a type can hold a stored value whole.</summary>
+    public static bool CanRead<T>(ReadOnlyMemory<byte> bytes, JsonSerializerOptions? options)
+    {
+        try
+        {
+            Read<T>("The value", bytes, options);
+            return true;
+        }
+        catch (UnreadableJobException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Deserializes a value, and requires that the type has every member that is stored.</summary>
     /// <param name="subject">What the bytes are, such as "The payload", for the error message.</param>
     /// <param name="bytes">

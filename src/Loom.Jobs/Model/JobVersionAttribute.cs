@@ -1,8 +1,9 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// Gives a workflow its version. Raise it whenever you add, drop or rename a step, a wait or a child. A job that a
-/// newer version has run is then never continued by an older one. Without this attribute, the version is 1.
+/// Gives a workflow its version. Raise it whenever you add, drop or rename a step, a wait or a child. After a rollback,
+/// the older version continues each job that has taken no path of the newer one, and parks the others. Without this
+/// attribute, the version is 1.
 /// </summary>
 /// <param name="version">At least 1.</param>
 /// <seealso cref="WorkflowContext.IsVersionAtLeast"/>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Loom.Jobs;
 
@@ -19,6 +20,12 @@ public sealed record JobWorkerInfo
 
     /// <summary>The kinds of job that the worker takes, or null if it takes all.</summary>
     public IReadOnlyList<string>? Kinds { get; init; }
+
+    /// <summary>
+    /// A mark for each schedule that the worker's host has defined (see <see cref="HostSchedule.MarkOf"/>).
+    /// </summary>
+    [JsonInclude]
+    internal IReadOnlyList<string>? Schedules { get; set; }
 
     internal bool Takes(string? kind) => Kinds is null || Kinds.Contains(kind);
 

@@ -11,22 +11,17 @@ public sealed class JobWorkerOptions
     public int MaxConcurrency { get; set; } = 16;
 
     /// <summary>
-    /// How long a worker that has died or is cut off keeps its jobs at most. <see cref="SilenceTimeout"/> usually ends
-    /// them sooner. A healthy worker renews its lease, so this does not limit how long a job may run. The default is
-    /// 4 s. Use whole seconds, and at least one and a half election timeouts.
-    /// </summary>
-    public TimeSpan LeaseTimeToLive { get; set; } = TimeSpan.FromSeconds(4);
-
-    /// <summary>
-    /// How long a worker that holds jobs may be out of touch with the cluster. It then cancels its handlers, and others
-    /// take its jobs over a tenth later. Choose more than the longest pause of your process and a change of leader.
-    /// The default is a quarter of <see cref="LeaseTimeToLive"/>, so 1 s, and the minimum is 100 ms.
+    /// How long after its last confirmed heartbeat a worker is taken for dead, from 100 ms to 10 days. With the default
+    /// of 17.5 s, it keeps its jobs through any pause of up to 15 s, and others take them over within 20 s of its death.
+    /// With 1 s, the takeover needs only about 1.5 s. But then a pause of a second looks like a death, so the jobs run
+    /// again, and each busy worker makes every member write about 16 GiB a day in place of 0.6 GiB.
     /// </summary>
     /// <remarks>
-    /// The worker sends ten heartbeats in this time, and each is a small write. It sends none, and relies on its lease
-    /// alone, if this time is at least <see cref="LeaseTimeToLive"/> or a minute, or if the store has a test's clock.
+    /// While it holds jobs, the worker sends ten heartbeats in this time, and each is a flush on every member. If none is
+    /// confirmed in time, it cancels its handlers, and the cluster frees its jobs a tenth later. This does not limit how
+    /// long a job may run.
     /// </remarks>
-    public TimeSpan? SilenceTimeout { get; set; }
+    public TimeSpan SilenceTimeout { get; set; } = TimeSpan.FromSeconds(17.5);
 
     /// <summary>
     /// The kinds of job that this worker takes. By default it takes all. A host sets this from its handlers.
@@ -35,6 +30,9 @@ public sealed class JobWorkerOptions
 
     /// <summary>The version of the workflow for each kind. Only the worker of a host knows them before it claims a job.</summary>
     internal IReadOnlyDictionary<string, int>? WorkflowVersions { get; set; }
+
+    /// <summary>The schedules that the worker's host has defined for the queue.</summary>
+    internal IReadOnlyList<HostSchedule> Schedules { get; set; } = [];
 
     /// <summary>
     /// How long one run of a handler may take, for jobs without their own <see cref="JobOptions.Timeout"/>. It is at
@@ -66,8 +64,8 @@ public sealed class JobWorkerOptions
 
     /// <summary>
     /// How long a job waits when its worker has died twice in a row. The job may be what kills the process, so
-    /// afterwards it runs with no other job beside it. Choose the time that your supervisor needs to restart a server.
-    /// Default 30 s.
+    /// afterwards a worker runs only one such job at a time. Choose the time that your supervisor needs to restart a
+    /// server. Default 30 s.
     /// </summary>
     public TimeSpan RepeatedCrashDelay { get; set; } = TimeSpan.FromSeconds(30);
 
@@ -79,10 +77,20 @@ public sealed class JobWorkerOptions
     public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How long the store keeps a completed job, and so how long its <see cref="JobOptions.Id"/> stays taken. Like any
+    /// How long the store keeps a completed job with its result and its steps. Like any
     /// time to live, it lasts about a tenth longer. The default is 1 hour, and the minimum 1 minute.
     /// </summary>
     public TimeSpan DoneRetention { get; set; } = TimeSpan.FromHours(1);
+
+    /// <summary>
+    /// How long after its completion a job's <see cref="JobOptions.Id"/> stays taken, so that a message which comes
+    /// again does not run twice. It lasts at least <see cref="DoneRetention"/>. The default is 7 days.
+    /// </summary>
+    /// <remarks>
+    /// A queue remembers one id for each 8 KiB of the store's quota, which is 262,144 by default. Beyond that, a worker
+    /// forgets the oldest tenth and logs a warning. Ids that Loom has generated are not remembered.
+    /// </remarks>
+    public TimeSpan IdRetention { get; set; } = TimeSpan.FromDays(7);
 
     /// <summary>
     /// How long the store keeps a dead or cancelled job. The first worker that sees the end of the job applies its own
@@ -102,37 +110,18 @@ public sealed class JobWorkerOptions
     /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
-    /// <summary>The silence timeout with its default, or null if the worker sends no heartbeats.</summary>
-    internal TimeSpan? EffectiveSilenceTimeout
-    {
-        get
-        {
-            // A shorter lease must not push the default below what a change of leader takes.
-            TimeSpan timeout = SilenceTimeout ?? TimeSpan.FromSeconds(Math.Max(4, LeaseTimeToLive.TotalSeconds) / 4);
-            return timeout < LeaseTimeToLive && timeout < TimeSpan.FromMinutes(1) ? timeout : null;
-        }
-    }
-
     /// <summary>Validates the options, and returns a copy that later changes by the caller do not affect.</summary>
     internal JobWorkerOptions Checked()
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxConcurrency, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxConcurrency, 10_000);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(LeaseTimeToLive, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(LeaseTimeToLive, JobRecord.LongestWait);
-        if (SilenceTimeout is { } silence)
-        {
-            ArgumentOutOfRangeException.ThrowIfLessThan(
-                silence,
-                TimeSpan.FromMilliseconds(100),
-                nameof(SilenceTimeout)
-            );
-        }
-
+        ArgumentOutOfRangeException.ThrowIfLessThan(SilenceTimeout, TimeSpan.FromMilliseconds(100));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(SilenceTimeout, TimeSpan.FromDays(10));
         JobOptions.CheckWait(RetryDelay);
         JobOptions.CheckWait(MaxRetryDelay);
         ArgumentOutOfRangeException.ThrowIfLessThan(DoneRetention, TimeSpan.FromMinutes(1));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(DoneRetention, JobRecord.LongestWait);
+        JobOptions.CheckWait(IdRetention);
         JobOptions.CheckWait(RepeatedCrashDelay);
         ArgumentOutOfRangeException.ThrowIfLessThan(DrainTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(DrainTimeout, TimeSpan.FromDays(1));

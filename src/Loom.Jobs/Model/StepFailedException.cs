@@ -9,7 +9,7 @@ namespace Loom.Jobs;
 public sealed class StepFailedException(string stepName, string message) : JobFailedException(message)
 {
     /// <summary>
-    /// The name of the step or the child. That of a wait for a signal is the signal's kind, '#' and a number.
+    /// The name of the step or the child. That of a wait for a signal is as in <see cref="JobStep.Name"/>.
     /// </summary>
     public string StepName => stepName;
 

@@ -11,8 +11,8 @@ namespace Loom.Jobs;
 /// <remarks>
 /// The worker keeps the job as long as the worker is alive, however long the job runs. If another worker has taken the
 /// job over, each write of this class throws <see cref="FenceLostException"/> and is not applied. So a job is completed
-/// once, although it may start several times. Effects outside of the store can happen twice: give the other system
-/// <see cref="IdempotencyKey"/>.
+/// once, although it may start several times unless its <see cref="JobOptions.MaxAttempts"/> is 1.
+/// Effects outside of the store can then happen twice: give the other system <see cref="IdempotencyKey"/>.
 /// </remarks>
 public sealed partial class JobContext
 {
@@ -94,6 +94,8 @@ public sealed partial class JobContext
             );
         }
 
+        // A replay repeats no step, so a workflow itself may run any number of times.
+        Held.HasBegunOnce = false;
         Workflow = new WorkflowRun(this, workflow, version);
         return Workflow.RunAsync();
     }
@@ -189,8 +191,8 @@ public sealed partial class JobContext
     /// </summary>
     /// <param name="build">
     /// Reads and writes. It may be async, and it runs again after a conflict, as in <c>CommitAsync</c>. If it throws,
-    /// nothing is written and the job is not completed. The job takes two conditions and up to ten operations of the
-    /// transaction's limit.
+    /// nothing is written and the job is not completed. It may enqueue a successor under this job's id, which then takes
+    /// the place of the done job. The job takes two conditions and up to ten operations of the transaction's limit.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <exception cref="FenceLostException">
@@ -274,7 +276,10 @@ public sealed partial class JobContext
         }
     }
 
-    internal RunEnd Completion() => RunEnd.Completed(result, hasUndo: false, Held.Worker.Options.DoneRetention);
+    internal RunEnd Completion() => Completion(result);
+
+    internal RunEnd Completion(ReadOnlyMemory<byte> value) =>
+        RunEnd.Completed(value, hasUndo: false, Held.Worker.Options.DoneRetention);
 
     /// <summary>
     /// Returns the outcome to store for a job whose attempt has failed, with the time of the next attempt if the job
@@ -284,7 +289,15 @@ public sealed partial class JobContext
     {
         // A run that undoes the job is not an attempt, so its claim has not counted it.
         int attempts = Held.HasProgressed ? 1 : Held.Record.Attempts + (Held.Record.EndsAs is null ? 0 : 1);
-        DateTimeOffset? retryAt = Held.Worker.RetryAt(Info with { Error = error, Attempts = attempts }, cause);
+        DateTimeOffset? retryAt = Held.Worker.RetryAt(
+            Info with
+            {
+                Error = error,
+                Attempts = attempts,
+            },
+            Held.Record,
+            cause
+        );
 
         // A workflow handles the failures of its steps itself, so this one comes from a middleware or from the store.
         // It says nothing about the steps, so none is undone.
@@ -293,7 +306,7 @@ public sealed partial class JobContext
             return RunEnd.PutAside(error, hasUndo: true);
         }
 
-        return new("failed", (job, now) =>
+        return new(RunEnd.Fails, (job, now) =>
             (job with { Attempts = attempts }).AttemptFailed(error, retryAt, now).CausedBy(cause)
         );
     }
@@ -342,7 +355,21 @@ public sealed partial class JobContext
         // Set this first, in case the caller's function throws. A handler that swallows that exception must not
         // complete its job without its writes.
         TriedToEnd = true;
-        return CommitAsync(build, (own, ct) => Held.EndAsync(end(), own, ct), token);
+        return CommitEndAsync(end, build, token);
+    }
+
+    /// <summary>
+    /// Ends the claim, in one transaction with the writes of <paramref name="build"/> if that is not null.
+    /// </summary>
+    internal Task CommitEndAsync(Func<RunEnd> end, Delegate? build, CancellationToken token)
+    {
+        JobSuccessor? successor = null;
+        return CommitAsync(
+            build,
+            (own, ct) => Held.EndAsync(successor?.AddTo(end()) ?? end(), own, ct),
+            token,
+            build is null ? null : () => successor = new JobSuccessor(Held)
+        );
     }
 
     /// <summary>
@@ -360,7 +387,8 @@ public sealed partial class JobContext
     internal async Task CommitAsync(
         Delegate? build,
         Func<Transaction, CancellationToken, ValueTask<TransactionResult>> send,
-        CancellationToken token
+        CancellationToken token,
+        Func<object>? newTag = null
     )
     {
         if (build is null)
@@ -369,7 +397,7 @@ public sealed partial class JobContext
         }
         else
         {
-            CommitLoop loop = new(Held.Store, send) { PauseBeforeRegrant = Held.PauseBeforeRetry };
+            CommitLoop loop = new(Held.Store, send) { PauseBeforeRegrant = Held.PauseBeforeRetry, NewTag = newTag };
             await loop.RunAsync(build, token).ConfigureAwait(false);
         }
     }
@@ -392,7 +420,6 @@ public sealed partial class JobContext
             {
                 Held.HasProgressed |= !Progress.Span.SequenceEqual(bytes);
                 Progress = bytes;
-                Held.Progressed?.Invoke();
             }
 
             return saved;

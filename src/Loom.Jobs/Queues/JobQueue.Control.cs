@@ -1,55 +1,8 @@
 namespace Loom.Jobs;
 
-// The calls with which an operator retries, cancels or deletes jobs, and pauses or limits the whole queue.
+// The calls with which an operator cancels or deletes jobs, and pauses or limits the whole queue.
 public sealed partial class JobQueue
 {
-    /// <summary>
-    /// Runs a waiting, parked, dead or cancelled job as soon as possible. A dead or cancelled job gets all its attempts again,
-    /// and continues after its last finished step.
-    /// </summary>
-    /// <returns>False if the job is unknown, running or done. Nothing has changed then.</returns>
-    /// <remarks>
-    /// A job whose steps were undone starts from the beginning. If an undo has failed, only that undo is repeated.
-    /// Retrying a failed child retries its parent. See <see cref="JobOptions.Deadline"/> for what happens to a
-    /// deadline.
-    /// </remarks>
-    public async Task<bool> RetryAsync(string id, CancellationToken cancellationToken = default)
-    {
-        string? parentQueue = null;
-        bool isChanged = await ChangeAsync(id, Retry, cancellationToken).ConfigureAwait(false);
-        return parentQueue is null
-            ? isChanged
-            : await new JobQueue(run, parentQueue, time)
-                .RetryAsync(JobKeys.ParentOf(id)!, cancellationToken)
-                .ConfigureAwait(false);
-
-        List<Operation>? Retry(StoredJob? job)
-        {
-            parentQueue = job?.Folder == Keys.FailedChild ? job.Record.ParentQueue : null;
-            return job?.Folder == Keys.FailedChild ? null : RetryOf(job);
-        }
-    }
-
-    /// <summary>
-    /// Counts the failed undo (compensation) or clean-up of a dead job as done, because you have done it by hand. The
-    /// job then continues after it.
-    /// </summary>
-    /// <param name="id">The id of the job. For an undo in a child, give the id of the topmost job.</param>
-    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
-    /// <returns>False if the job is unknown, is a child, or has no failed undo. Nothing has changed then.</returns>
-    public Task<bool> SkipFailedUndoAsync(string id, CancellationToken cancellationToken = default) =>
-        ChangeAsync(
-            id,
-            (JobRecord job) =>
-                job is { State: JobState.Dead, UndoError: not null, ParentData: null, Kind: not null }
-                    ? job.Revived(time.GetUtcNow()) with
-                    {
-                        SkipsUndoBefore = job.Round + 1,
-                    }
-                    : null,
-            cancellationToken
-        );
-
     /// <summary>
     /// Cancels a job, so that it is never completed. None of its descendants starts after this. A workflow gets a
     /// <see cref="JobCanceledException"/>, and its steps are undone. Any other handler has its token cancelled, and its
@@ -96,17 +49,12 @@ public sealed partial class JobQueue
     /// again after an error.
     /// </summary>
     /// <returns>The number of cancelled jobs. After a change of leader, more may have been cancelled.</returns>
+    /// <remarks>
+    /// It leaves out the jobs with <see cref="JobInfo.IsOutcomeUnknown"/>, because their undos could reverse an order
+    /// that is paid. Cancel those one by one.
+    /// </remarks>
     public Task<long> CancelAllAsync(JobFilter filter, CancellationToken cancellationToken = default) =>
-        ChangeAllAsync(filter, CancelOf, cancellationToken);
-
-    /// <summary>
-    /// Retries all jobs that matched the filter when the call started. This takes several transactions, so call it
-    /// again after an error.
-    /// </summary>
-    /// <returns>The number of retried jobs. After a change of leader, more may have been retried.</returns>
-    /// <exception cref="ArgumentException">The filter has no state.</exception>
-    public Task<long> RetryAllAsync(JobFilter filter, CancellationToken cancellationToken = default) =>
-        ChangeAllAsync(WithState(filter), RetryOf, cancellationToken);
+        ChangeAllAsync(filter, job => job?.Record.IsInDoubt == true ? null : CancelOf(job), cancellationToken);
 
     /// <summary>
     /// Deletes all jobs that matched the filter when the call started, without undoing anything. This takes several
@@ -115,16 +63,31 @@ public sealed partial class JobQueue
     /// <returns>The number of deleted jobs. After a change of leader, more may have been deleted.</returns>
     /// <remarks>
     /// It leaves waiting children and waiting jobs with finished steps: cancel those. It also leaves dead jobs whose
-    /// steps still need their undo.
+    /// steps still need their undo, and jobs with an unknown outcome. For done jobs, it also frees the ids that the
+    /// queue only remembers.
     /// </remarks>
     /// <exception cref="ArgumentException">The filter has no state, or asks for running jobs.</exception>
-    public Task<long> PurgeAsync(JobFilter filter, CancellationToken cancellationToken = default) =>
-        WithState(filter).State == JobState.Running
-            ? throw new ArgumentOutOfRangeException(
+    public async Task<long> PurgeAsync(JobFilter filter, CancellationToken cancellationToken = default)
+    {
+        if (WithState(filter).State == JobState.Running)
+        {
+            throw new ArgumentOutOfRangeException(
                 nameof(filter),
                 "Running jobs cannot be purged. Nothing was removed. Cancel them first."
-            )
-            : ChangeAllAsync(filter, job => job?.Record.AwaitsUndo == true ? null : ForgetOf(job), cancellationToken);
+            );
+        }
+
+        long purged = await ChangeAllAsync(filter, Purge, cancellationToken).ConfigureAwait(false);
+        if (filter.State == JobState.Done)
+        {
+            purged += await ChangeAllAsync(filter, Purge, cancellationToken, [Keys.Remembered]).ConfigureAwait(false);
+        }
+
+        return purged;
+
+        List<Operation>? Purge(StoredJob? job) =>
+            job?.Record is { AwaitsUndo: true } or { IsInDoubt: true } ? null : ForgetOf(job);
+    }
 
     /// <summary>
     /// Pauses the queue on all servers, so that no further handler starts. Running handlers continue, and jobs can
@@ -177,25 +140,6 @@ public sealed partial class JobQueue
         await run(new([], [write], []), token).ConfigureAwait(false);
     }
 
-    private List<Operation>? RetryOf(StoredJob? job)
-    {
-        if (job?.Record is not { Kind: not null, State: not (JobState.Running or JobState.Done) } record)
-        {
-            return null;
-        }
-
-        return MoveOf(
-            job,
-            record.IsOpen
-                ? record with
-                {
-                    DueAt = null,
-                    Round = record.Round + 1,
-                }
-                : JobWrites.Revive(record, time.GetUtcNow())
-        );
-    }
-
     /// <summary>
     /// Returns the writes that cancel a job, or null if there is nothing to cancel. They also drop a job that waits to
     /// replace this one. A dead job whose steps were not undone is revived, so that they are undone now.
@@ -204,11 +148,11 @@ public sealed partial class JobQueue
     {
         JobRecord? open = job?.Record switch
         {
-            { IsOpen: true } record when record.EndsAs is null || !record.Next.IsEmpty => record,
+            { IsOpen: true } record when record.EndsAs is null || record.IsInDoubt || !record.Next.IsEmpty => record,
             { AwaitsUndo: true, EndsAs: null, ParentData: null } aside => aside.Revived(time.GetUtcNow()),
             _ => null,
         };
-        return open is null ? null : MoveOf(job!, open.Stopping(JobState.Cancelled) with { Next = default });
+        return open is null ? null : MoveOf(job!, open.CancelledByCaller() with { Next = default });
     }
 
     /// <summary>
@@ -223,14 +167,15 @@ public sealed partial class JobQueue
     private async Task<long> ChangeAllAsync(
         JobFilter filter,
         Func<StoredJob?, List<Operation>?> change,
-        CancellationToken token
+        CancellationToken token,
+        JobKeys.Family[]? folders = null
     )
     {
         ArgumentNullException.ThrowIfNull(filter);
         long changed = 0;
         await foreach (
             StoredJob[] some in Reads
-                .JobsAsync(filter, newestFirst: false, token)
+                .JobsAsync(folders ?? Keys.FoldersOf(filter.State), filter, after: null, token)
                 .Chunk(SharedEntries.MostInEntry)
                 .ConfigureAwait(false)
         )

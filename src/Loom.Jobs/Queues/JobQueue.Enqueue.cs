@@ -20,6 +20,11 @@ public sealed partial class JobQueue
             return job.Id;
         }
 
+        if (transaction.Tag is JobSuccessor successor && successor.TryTake(Name, job))
+        {
+            return job.Id;
+        }
+
         _ = PlanAsync(transaction, job.Id, old =>
             old is null || (options.ReplaceExisting && !old.Record.AwaitsUndo)
                 ? [mark, .. AddOf(job, old)]
@@ -200,7 +205,9 @@ public sealed partial class JobQueue
             );
         }
 
-        return NewJob.Of(options.Id, options.ToRecord(time.GetUtcNow()), bytes);
+        JobRecord record = options.ToRecord(time.GetUtcNow());
+        record.HasOwnId = options.Id is not null;
+        return NewJob.Of(options.Id, record, bytes);
     }
 
     /// <summary>

@@ -18,7 +18,7 @@ public sealed partial class JobQueue
         for (int tries = 0; tries < MaxTries; tries++)
         {
             (StoredJob? job, _, _) = await Reads.JobAsync(id, [], cancellationToken).ConfigureAwait(false);
-            if (job?.Record is not { } record)
+            if (job?.Record is not { IsOnlyId: false } record)
             {
                 return null;
             }

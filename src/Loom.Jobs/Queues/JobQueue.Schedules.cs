@@ -121,14 +121,71 @@ public sealed partial class JobQueue
             .ConfigureAwait(false);
 
     /// <summary>
-    /// Returns the transaction that enqueues an extra job of a schedule now, or null if there is no such schedule.
+    /// Runs a schedule now: it enqueues one extra job, even if the schedule is paused. The schedule's next time stays.
     /// </summary>
-    internal async ValueTask<Transaction?> PrepareTriggerAsync(string name, CancellationToken token)
+    /// <param name="name">The name of the schedule.</param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    /// <returns>The id of the job, or null if the queue has no schedule with this name.</returns>
+    /// <exception cref="LoomException">
+    /// JobAlreadyExists: the schedule has <see cref="JobScheduleOptions.SkipIfRunning"/>, and its last job has not ended.
+    /// Nothing was enqueued.
+    /// </exception>
+    public async Task<string?> TriggerScheduleAsync(string name, CancellationToken cancellationToken = default)
     {
+        for (int tries = 0; tries < MaxTries; tries++)
+        {
+            if (await PrepareTriggerAsync(name, cancellationToken).ConfigureAwait(false) is not var (id, trigger))
+            {
+                return null;
+            }
+
+            if ((await run(trigger, cancellationToken).ConfigureAwait(false)).Succeeded)
+            {
+                return id;
+            }
+        }
+
+        throw JobErrors.KeepsChanging($"The schedule {name}", MaxTries);
+    }
+
+    /// <summary>
+    /// Does all that <see cref="TriggerScheduleAsync"/> does before its write, and returns that write with the job's id.
+    /// </summary>
+    internal async ValueTask<(string Id, Transaction Write)?> PrepareTriggerAsync(string name, CancellationToken token)
+    {
+        JobKeys.CheckName(name, "schedule");
         TransactionResult read = await run(new([], [Keys.Schedule.Get(name)], []), token).ConfigureAwait(false);
-        return JobReads.PairOf(read.Results[0]) is { } pair && Timetable.Read(name, pair.Value) is { } schedule
-            ? Timetable.Trigger(Keys, schedule, pair.ModRevision.Number, time.GetUtcNow())
-            : null;
+        if (JobReads.PairOf(read.Results[0]) is not { } pair || Timetable.Read(name, pair.Value) is not { } schedule)
+        {
+            return null;
+        }
+
+        if (
+            schedule is { Options.SkipIfRunning: true, LastJobId: { } last }
+            && !(await run(new(Keys.IsNotOpen(last), [], []), token).ConfigureAwait(false)).Succeeded
+        )
+        {
+            throw JobErrors.ScheduleSkips(Name, name, last);
+        }
+
+        DateTimeOffset now = time.GetUtcNow();
+        string id = Timetable.IdOfExtraJob(schedule, now);
+        return (id, Timetable.Trigger(Keys, schedule, pair.ModRevision.Number, id, now));
+    }
+
+    /// <summary>
+    /// Returns the id of the newest job of a schedule that has not ended, or null if there is none. A schedule that was
+    /// removed and is added again takes it as its last job, so that <c>SkipIfRunning</c> still waits for it.
+    /// </summary>
+    private async ValueTask<string?> FindOpenJobAsync(string schedule, CancellationToken token)
+    {
+        JobKeys.Family[] open = [Keys.Ready, Keys.Running, Keys.Later, Keys.Parked];
+        return await Reads
+            .JobsAsync(open, new() { IdPrefix = schedule + '@' }, after: null, token)
+            .Select(job => job.Id)
+            .Where(id => Timetable.TimeOfJob(schedule, id) is not null)
+            .MaxByAsync(id => Timetable.TimeOfJob(schedule, id), cancellationToken: token)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -158,6 +215,11 @@ public sealed partial class JobQueue
             if (wanted is null || (hash is null ? wanted == stored : earlier.Contains(hash)))
             {
                 return stored;
+            }
+
+            if (stored is null)
+            {
+                wanted = wanted with { LastJobId = await FindOpenJobAsync(name, token).ConfigureAwait(false) };
             }
 
             byte[] all = Encoding.ASCII.GetBytes(string.Join(' ', earlier.Append(hash).TakeLast(DefinitionsKept)));

@@ -19,9 +19,8 @@ public sealed partial class JobQueue
     /// <param name="signal">
     /// The message. Only a wait for the same type gets it (see <see cref="JobKindAttribute"/>).
     /// </param>
-    /// <param name="signalId">
-    /// Makes the call safe to repeat: the job ignores a signal with the id of one of its last 1,000. Without it, each
-    /// call is a new signal.
+    /// <param name="options">
+    /// The key of the wait that the signal is for, and an id that makes the call safe to repeat.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <exception cref="LoomException">
@@ -31,14 +30,14 @@ public sealed partial class JobQueue
     public Task SignalAsync<T>(
         string id,
         T signal,
-        string? signalId = null,
+        SignalOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => SendAsync(SignalOf(id, signal, signalId), cancellationToken);
+    ) => SendAsync(SignalOf(id, signal, options), cancellationToken);
 
-    /// <summary>Sends a job a message without an id, so each call is a new signal.</summary>
+    /// <summary>Sends a job a message without a key. Each call is a new signal.</summary>
     [OverloadResolutionPriority(-1)]
     public Task SignalAsync<T>(string id, T signal, CancellationToken cancellationToken) =>
-        SignalAsync(id, signal, signalId: null, cancellationToken);
+        SignalAsync(id, signal, options: null, cancellationToken);
 
     /// <summary>
     /// Sends a job a message, and first enqueues that job if it does not exist, is done or was cancelled. If the
@@ -48,7 +47,9 @@ public sealed partial class JobQueue
     /// <param name="payload">The payload, in case the job must be started.</param>
     /// <param name="options">The options of that job. They must have an <see cref="JobOptions.Id"/>.</param>
     /// <param name="signal">The message.</param>
-    /// <param name="signalId">Makes the call safe to repeat: the job ignores a second signal with this id.</param>
+    /// <param name="signalOptions">
+    /// The key of the wait that the signal is for, and an id that makes the call safe to repeat.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
     /// <exception cref="LoomException">
     /// SignalRefused, if the job is of another kind, is dead, is being undone, or has too many unread signals. Nothing was
@@ -58,21 +59,74 @@ public sealed partial class JobQueue
         TJob payload,
         JobOptions options,
         T signal,
-        string? signalId = null,
+        SignalOptions? signalOptions = null,
         CancellationToken cancellationToken = default
     )
     {
         ArgumentNullException.ThrowIfNull(options);
         string id = options.Id
             ?? throw new ArgumentException("The options need an Id. Nothing was written.", nameof(options));
-        return SendAsync(SignalOf(id, signal, signalId) with { Start = Prepare(payload, options) }, cancellationToken);
+        return SendAsync(
+            SignalOf(id, signal, signalOptions) with
+            {
+                Start = Prepare(payload, options),
+            },
+            cancellationToken
+        );
+    }
+
+    /// <summary>
+    /// Deletes the signal for which a job is parked, because its workflow cannot read it. The job then goes on as after a
+    /// retry. Its wait takes the next signal that was sent before its timeout, or times out if that has passed. So send the
+    /// corrected signal first.
+    /// </summary>
+    /// <param name="id">The id of the job.</param>
+    /// <param name="signalName">The name that the job's error gives to the signal.</param>
+    /// <param name="cancellationToken">Cancels the wait. A write that was already sent may still be applied.</param>
+    /// <returns>False if the job is unknown, or is not parked for this signal. Nothing has changed then.</returns>
+    public async Task<bool> DropSignalAsync(string id, string signalName, CancellationToken cancellationToken = default)
+    {
+        JobKeys.CheckId(id, nameof(id));
+        ArgumentNullException.ThrowIfNull(signalName);
+        if (
+            (await ReadJobAsync(id, cancellationToken).ConfigureAwait(false))?.Record is not { } seen
+            || !IsHeldUp(seen)
+        )
+        {
+            return false;
+        }
+
+        // A job that was restarted also reads the signals that its earlier starts have taken.
+        List<Operation> deletes = [Keys.SignalsOf(seen).Delete(signalName)];
+        KeyRange earlier = Keys.TakenSignalsOf(seen).PartsBefore(seen.Restarts);
+        if (seen.Restarts > 0)
+        {
+            deletes.AddRange(
+                from copy in await Reads.AllAsync(earlier, cancellationToken).ConfigureAwait(false)
+                where SignalRecord.Read(copy).Name == signalName
+                select new DeleteOperation(KeyRange.Single(copy.Key))
+            );
+        }
+
+        return await ChangeAsync(id, Drop, cancellationToken).ConfigureAwait(false);
+
+        bool IsHeldUp(JobRecord job) =>
+            job is { IsParked: true, IsInDoubt: false }
+            && job.Unread!.Contains(SignalRecord.LabelOf(signalName), StringComparison.Ordinal);
+
+        List<Operation>? Drop(StoredJob? job) =>
+            job?.Record is { } record
+            && IsHeldUp(record)
+            && (record.Nonce, record.Restarts) == (seen.Nonce, seen.Restarts)
+                ? [.. MoveOf(job, record with { DueAt = null, Round = record.Round + 1 })!, .. deletes]
+                : null;
     }
 
     /// <summary>Implements <see cref="LoomTransactionJobExtensions.Signal"/>.</summary>
-    internal void Signal<T>(LoomTransaction transaction, string id, T signal, string? signalId = null)
+    internal void Signal<T>(LoomTransaction transaction, string id, T signal, SignalOptions? options = null)
     {
         RequireSameStore(transaction);
-        Sending sending = SignalOf(id, signal, signalId);
+        Sending sending = SignalOf(id, signal, options);
         _ = transaction.PlanAsync(async reader =>
         {
             List<Operation> writes = await TryAppendAsync(sending, reader).ConfigureAwait(false)
@@ -88,21 +142,22 @@ public sealed partial class JobQueue
         string id,
         string kind,
         ReadOnlyMemory<byte> json,
-        string? signalId,
+        SignalOptions? options,
         CancellationToken token
     )
     {
-        JobKeys.CheckId(id, nameof(id));
         JobKeys.CheckName(kind, nameof(kind));
-        JobKeys.CheckId(signalId ?? "-", nameof(signalId));
-        return SendAsync(new Sending(id, kind, json, signalId), token);
+        return SendAsync(SignalOf(id, kind, json, options), token);
     }
 
-    private Sending SignalOf<T>(string id, T signal, string? signalId)
+    private Sending SignalOf<T>(string id, T signal, SignalOptions? options) =>
+        SignalOf(id, JobKindAttribute.OfSignal<T>(), ToBytes(signal).ToArray(), options);
+
+    private static Sending SignalOf(string id, string kind, ReadOnlyMemory<byte> value, SignalOptions? options)
     {
         JobKeys.CheckId(id, nameof(id));
-        JobKeys.CheckId(signalId ?? "-", nameof(signalId));
-        return new Sending(id, JobKindAttribute.OfSignal<T>(), ToBytes(signal).ToArray(), signalId);
+        JobKeys.CheckId(options?.DeduplicationId ?? "-", nameof(SignalOptions.DeduplicationId));
+        return new Sending(id, SignalAddress.Of(kind, options?.Key), value, options?.DeduplicationId);
     }
 
     /// <summary>
@@ -192,7 +247,7 @@ public sealed partial class JobQueue
             return null;
         }
 
-        SignalAppend append = new(Keys, job.Record, sending.SignalId, sending.MaxUnread);
+        SignalAppend append = new(Keys, job.Record, sending.DeduplicationId, sending.MaxUnread);
         await append.ReadAsync(read).ConfigureAwait(false);
         return append;
     }
@@ -239,7 +294,7 @@ public sealed partial class JobQueue
         DateTimeOffset now = time.GetUtcNow();
         if (WhyRefused(sending, job?.Record.Settled(now), append?.Unread) is { } why)
         {
-            throw JobErrors.SignalRefused(Name, sending.JobId, sending.Kind, why);
+            throw JobErrors.SignalRefused(Name, sending.JobId, sending.Address.Name, why);
         }
 
         List<Operation> writes = MoveOf(job!, job!.Record.Woken(now).WithMailbox())!;
@@ -256,7 +311,7 @@ public sealed partial class JobQueue
     private List<Operation> StartOf(Sending sending, StoredJob? ended)
     {
         NewJob job = sending.Start! with { Record = sending.Start.Record.WithMailbox() };
-        SignalAppend append = new(Keys, job.Record, sending.SignalId, sending.MaxUnread);
+        SignalAppend append = new(Keys, job.Record, sending.DeduplicationId, sending.MaxUnread);
         return [.. ReplaceOf(job, ended)!, .. append.Writes(RecordOf(sending))];
     }
 
@@ -281,7 +336,7 @@ public sealed partial class JobQueue
         new()
         {
             Name = sending.Start is null ? sending.Name : SignalRecord.StartingPrefix + sending.Name,
-            Kind = sending.Kind,
+            Address = sending.Address,
             Value = sending.Value,
             SentAt = time.GetUtcNow(),
             Payload = sending.Start?.Payload ?? default,
@@ -310,7 +365,12 @@ public sealed partial class JobQueue
             : null;
     }
 
-    private sealed record Sending(string JobId, string Kind, ReadOnlyMemory<byte> Value, string? SignalId)
+    private sealed record Sending(
+        string JobId,
+        SignalAddress Address,
+        ReadOnlyMemory<byte> Value,
+        string? DeduplicationId
+    )
     {
         public int MaxUnread => SignalRecord.MaxUnread(Value.Length + (Start?.Payload.Length ?? 0));
 

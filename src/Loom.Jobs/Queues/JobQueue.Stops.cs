@@ -66,13 +66,7 @@ public sealed partial class JobQueue
             }
             else
             {
-                JobRecord? Stopped(JobRecord job) =>
-                    job is { IsOpen: true, EndsAs: null } && isChild(job)
-                        ? job.StoppedByParent() with
-                        {
-                            WokenAt = time.GetUtcNow(),
-                        }
-                        : null;
+                JobRecord? Stopped(JobRecord job) => isChild(job) ? StoppedWith(parent, job) : null;
                 await queue.ChangeAsync(childId, Stopped, token).ConfigureAwait(false);
             }
         }
@@ -101,13 +95,14 @@ public sealed partial class JobQueue
 
     /// <summary>
     /// Returns the writes that store a new record for a job that may be running. Only its worker knows whether it has
-    /// steps, so the store chooses the branch.
+    /// steps, so the store chooses the branch. <paramref name="withoutSteps"/> is another record for a job that has none.
     /// </summary>
-    internal List<Operation> Seize(StoredJob job, JobRecord next)
+    internal List<Operation> Seize(StoredJob job, JobRecord next, JobRecord? withoutSteps = null)
     {
         Compare hasNoSteps = Conditions.ModRevision(Keys.StepsOf(next).All) < 1;
         List<Operation> withSteps = MoveOf(job, next with { HasSteps = true, HasProgress = true })!;
-        return [new NestedOperation(new([hasNoSteps], MoveOf(job, next with { HasProgress = true })!, withSteps))];
+        List<Operation> plain = MoveOf(job, (withoutSteps ?? next) with { HasProgress = true })!;
+        return [new NestedOperation(new([hasNoSteps], plain, withSteps))];
     }
 
     /// <summary>
@@ -123,6 +118,25 @@ public sealed partial class JobQueue
                     : null,
             token
         );
+
+    /// <summary>Returns the record of a child that its parent stops, or null if the child stays as it is.</summary>
+    /// <remarks>
+    /// Only a caller's cancel ends a child's wait for a person. After any other stop, the parent waits too, so that it
+    /// undoes nothing. A plain child is then not stopped at all, because that would end it at once.
+    /// </remarks>
+    private JobRecord? StoppedWith(JobRecord parent, JobRecord child)
+    {
+        bool isNew = child.EndsAs is null && child.InDoubt != JobRecord.Handler;
+        bool isDecided =
+            parent.IsCancelledByCaller && !child.IsCancelledByCaller && (child.EndsAs is null || child.IsInDoubt);
+        if (!child.IsOpen || !(isNew || isDecided))
+        {
+            return null;
+        }
+
+        JobRecord stopped = child.StoppedByParent() with { WokenAt = time.GetUtcNow() };
+        return isDecided ? stopped.CancelledByCaller() : stopped;
+    }
 
     /// <summary>
     /// Marks a job as ended by force, passes that on to its children, and then ends the job if it needs no undo. The
@@ -145,10 +159,11 @@ public sealed partial class JobQueue
         await StopChildrenAsync(id, marked!, token).ConfigureAwait(false);
         if (how == JobTermination.WithoutUndo)
         {
+            StepEntries entries = new();
+            await Reads.StepsAsync(marked!, entries, token).ConfigureAwait(false);
+            RunEnd end = RunEnd.Stopped.Reporting(UnfinishedSteps.Describe(entries.All, replay: null));
             JobRecord? Ended(JobRecord job) =>
-                job.IsOpen && job.Nonce == marked!.Nonce
-                    ? RunEnd.Undone(isUndone: false).Change(job, time.GetUtcNow())
-                    : null;
+                job.IsOpen && job.Nonce == marked!.Nonce ? end.Change(job, time.GetUtcNow()) : null;
             await ChangeAsync(id, Ended, token).ConfigureAwait(false);
         }
 
@@ -177,7 +192,8 @@ public sealed partial class JobQueue
                 IsStoppedByParent = isChild is not null,
                 WokenAt = time.GetUtcNow(),
             };
-            return Seize(job, marked);
+            bool mayHaveActed = job.Record is { State: JobState.Running, IsHandlerAtMostOnce: true };
+            return Seize(job, marked, mayHaveActed ? marked.HandlerInterrupted(JobRecord.OnlyAttemptLost) : null);
         }
     }
 }

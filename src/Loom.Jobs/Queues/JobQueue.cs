@@ -112,7 +112,10 @@ public sealed partial class JobQueue
     ) => RunWorkerAsync(handler, options: null, cancellationToken);
 
     /// <summary>Reads one job with its payload, progress and result.</summary>
-    /// <returns>The job, or null if it never existed or its retention has ended.</returns>
+    /// <returns>
+    /// The job, or null if it never existed or its retention has ended. While the queue only remembers its id
+    /// (<see cref="JobWorkerOptions.IdRetention"/>), the job is returned as done, without its result.
+    /// </returns>
     public async Task<JobDetails?> GetAsync(string id, CancellationToken cancellationToken = default)
     {
         JobKeys.CheckId(id, nameof(id));
@@ -126,7 +129,7 @@ public sealed partial class JobQueue
     /// <param name="id">The id of the job.</param>
     /// <param name="cancellationToken">Cancels the wait, and not the job.</param>
     /// <returns>
-    /// The job with its final state and its result, or null if it never existed or its retention has ended.
+    /// The job with its final state and its result, or null if it is unknown, as from <see cref="GetAsync"/>.
     /// </returns>
     public async Task<JobDetails?> WaitForCompletionAsync(string id, CancellationToken cancellationToken = default)
     {
@@ -138,14 +141,9 @@ public sealed partial class JobQueue
                 (StoredJob? job, _, Revision revision) = await Reads
                     .JobAsync(id, [], cancellationToken)
                     .ConfigureAwait(false);
-                if (job is { Record.IsOpen: true })
+                if (job is not null && WithDeadline(job.Record).IsOpen)
                 {
-                    IAsyncEnumerable<WatchBatch> changes = Store.WatchAsync(
-                        KeyRange.Single(job.Key),
-                        revision.Next,
-                        cancellationToken
-                    );
-                    await changes.AnyAsync(batch => batch.Events.Count > 0, cancellationToken).ConfigureAwait(false);
+                    await WaitForChangeAsync(job, revision, cancellationToken).ConfigureAwait(false);
                 }
                 else if (
                     await DetailsAsync(job, cancellationToken).ConfigureAwait(false)
@@ -206,7 +204,7 @@ public sealed partial class JobQueue
         CancellationToken cancellationToken = default
     ) =>
         Reads
-            .JobsAsync(filter ?? new(), newestFirst: true, cancellationToken)
+            .JobsAsync(Keys.FoldersOf(filter?.State), filter ?? new(), ListPosition.Top, cancellationToken)
             .Select(job => job.Record.ToInfo(Name, job.Id));
 
     /// <summary>Returns the workers of this queue that are alive on any server, sorted by name.</summary>
@@ -308,10 +306,11 @@ public sealed partial class JobQueue
             ? null
             : new()
             {
-                Info = job.Record.ToInfo(Name, job.Id),
+                Info = WithDeadline(job.Record).ToInfo(Name, job.Id),
                 Payload = Stored(0) ?? job.Record.Payload,
                 Progress = Stored(1) ?? default,
                 Result = job.Record.Result,
+                IsOnlyId = job.Record.IsOnlyId,
                 JsonOptions = store?.JsonOptions,
             };
     }

@@ -50,11 +50,11 @@ public static class LoomTransactionJobExtensions
         JobQueue queue,
         string id,
         T signal,
-        string? signalId = null
+        SignalOptions? options = null
     )
     {
         ArgumentNullException.ThrowIfNull(queue);
-        queue.Signal(transaction, id, signal, signalId);
+        queue.Signal(transaction, id, signal, options);
     }
 
     /// <summary>

@@ -5,7 +5,8 @@ public sealed partial class WorkflowContext
 {
     /// <summary>
     /// Runs branches of the workflow in parallel until the first has ended, in place of <c>Task.WhenAny</c>. The others
-    /// are stopped, and their steps and children are undone, before this returns or throws.
+    /// are stopped before this returns or throws, and the steps and children that this interrupts are undone. What has
+    /// already returned to a branch stands, and is undone only with the job.
     /// </summary>
     /// <param name="name">Identifies the race in a replay and in the timeline. It may be used several times.</param>
     /// <param name="branches">
@@ -44,7 +45,8 @@ public sealed partial class WorkflowContext
 
     /// <summary>
     /// Runs a branch of the workflow for each item in parallel, and waits for all. At the first failure it stops the
-    /// other branches with their steps and children, and then throws. <c>Task.WhenAll</c> would let them continue.
+    /// other branches, undoes the steps and children that this interrupts, and then throws.
+    /// <c>Task.WhenAll</c> would let them continue.
     /// </summary>
     /// <param name="name">Identifies the fan-out in a replay and in the timeline. It may be used several times.</param>
     /// <param name="items">The items, which must come in the same order in each replay.</param>

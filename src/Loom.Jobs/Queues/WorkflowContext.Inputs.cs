@@ -2,26 +2,28 @@ using System.Runtime.CompilerServices;
 
 namespace Loom.Jobs;
 
-// Steps with a recorded input. Their priorities are below those of the other steps, so that a function is never taken
+// Steps with an input. Their priorities are below those of the other steps, so that a function is never taken
 // for an input.
 public sealed partial class WorkflowContext
 {
     /// <summary>
-    /// Runs a function as a durable step, and stores its input and its result. When Loom replays the workflow, a
+    /// Runs a function as a durable step, and stores its result. When Loom replays the workflow, a
     /// finished step returns its stored result and does not run again.
     /// </summary>
     /// <param name="name">Identifies the step in a replay. Each step of a job needs its own name.</param>
     /// <param name="input">
     /// What the step works on, such as a record. It is serialized at this call, and both functions get a copy of that.
-    /// A replay that gives another input parks the job. Input and result together must fit into one request.
+    /// It is stored only if the step has an undo, and must then fit into one request together with the result. From its
+    /// first attempt on, such a step keeps that input, even if a replay gives another.
     /// </param>
     /// <param name="run">
     /// The work. If it throws, it is retried with backoff. It also runs again if its worker dies before the result is
     /// stored, so give other systems <see cref="IdempotencyKey"/>.
     /// </param>
     /// <param name="undo">
-    /// The compensation, for a job that fails or is cancelled, and for a branch that loses a race. An undo that also
-    /// takes the result runs only for a step that has finished. Any other runs for each step that has started.
+    /// The compensation, for a job that fails or is cancelled, and for a step that a race or a fan-out interrupts.
+    /// An undo that also takes the result runs only for a step that has finished. Any other runs for each step that has
+    /// started.
     /// </param>
     /// <param name="options">The attempts and the timeout of the step.</param>
     /// <exception cref="StepFailedException">The last attempt has failed.</exception>
@@ -123,10 +125,14 @@ public sealed partial class WorkflowContext
     {
         ArgumentNullException.ThrowIfNull(run);
         string subject = $"The input of the step '{name}'";
-        StepInput recorded = new(stored => JobValues.Write(Read(stored), Job.Json));
+        StepInput recorded = new();
+
+        // A finished step does not run again, so a replay need not serialize its input.
+        StepRecord? entry = replay.Entries.Find(StepRecord.KeyOf(JobStepKind.Step, name));
+        bool isHistory = entry is { State: JobState.Done } && (undo is null || entry.HasInput);
         try
         {
-            recorded.Bytes = JobValues.Write(input, Job.Json);
+            recorded.Bytes = isHistory ? entry!.Input : JobValues.Write(input, Job.Json);
         }
         catch (NotSupportedException refusal)
         {

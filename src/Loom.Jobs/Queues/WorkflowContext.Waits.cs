@@ -27,6 +27,10 @@ public sealed partial class WorkflowContext
     /// <param name="timeout">
     /// How long to wait from <see cref="UtcNow"/>: at most 100 years, or <see cref="Timeout.InfiniteTimeSpan"/>.
     /// </param>
+    /// <param name="key">
+    /// Tells parallel waits for one type apart. The wait gets only signals whose <see cref="SignalOptions.Key"/> is
+    /// equal, and by default only those without a key. Two open waits with the same type and key park the job.
+    /// </param>
     /// <returns>
     /// The signal. A wait in a branch that has lost a race takes none.
     /// </returns>
@@ -34,15 +38,18 @@ public sealed partial class WorkflowContext
     /// No signal arrived in time. A later one is kept for the next wait.
     /// </exception>
     /// <exception cref="JobCanceledException">The job was cancelled, or has passed its deadline.</exception>
-    public Task<T> WaitForSignalAsync<T>(TimeSpan timeout)
+    public Task<T> WaitForSignalAsync<T>(TimeSpan timeout, string? key = null)
     {
-        string kind = JobKindAttribute.OfSignal<T>();
-        return Add<T>(new(JobStepKind.Signal, Numbered(kind)) { Delay = CheckedWait(timeout), SignalKind = kind });
+        SignalAddress address = SignalAddress.Of(JobKindAttribute.OfSignal<T>(), key);
+        return Add<T>(
+            new(JobStepKind.Signal, Numbered(address.Name)) { Delay = CheckedWait(timeout), Address = address }
+        );
     }
 
     /// <summary>
-    /// Calls a function for each signal of a type, in the order of sending, whenever the workflow awaits. It also gets
-    /// the signals that arrived earlier, and gets them all again in each replay.
+    /// Calls a function for each signal of a type, with or without a key, in the order of sending. The function runs
+    /// only while the workflow waits for a condition, a delay or a signal. A signal that comes during a step or a child
+    /// stays unread until the next such wait. The function gets all its signals again in each replay.
     /// </summary>
     /// <param name="handler">
     /// Changes variables of the workflow, which can await that with <c>WaitUntilAsync</c>. It cannot take steps. If it

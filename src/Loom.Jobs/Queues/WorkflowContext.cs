@@ -18,10 +18,7 @@ public sealed partial class WorkflowContext
 {
     private readonly Replay replay;
     private readonly HashSet<string> idNames = [];
-
-    // What the workflow wants stored with its completion, and in which branch. That of a loser of a race is dropped.
-    private readonly List<(Branch Branch, byte[] Value)> results = [];
-    private readonly List<(Branch Branch, Func<LoomTransaction, Task> Build)> completions = [];
+    private readonly List<Func<LoomTransaction, Task>> completions = [];
 
     internal WorkflowContext(Replay replay) => this.replay = replay;
 
@@ -49,7 +46,8 @@ public sealed partial class WorkflowContext
 
     /// <summary>
     /// A key of 32 hex digits by which another system can recognize a repeated call. Each step and each undo has its
-    /// own key, which is the same in all attempts. A job that starts again with an empty journal gets new keys.
+    /// own key, which is the same in all attempts. A job that starts again with an empty journal gets new keys, and so
+    /// does a step that a retry runs again after its undo.
     /// </summary>
     /// <exception cref="InvalidOperationException">
     /// The caller is not inside a step. For an id that several steps share, use <see cref="NewGuid"/>.
@@ -59,7 +57,7 @@ public sealed partial class WorkflowContext
         get
         {
             StepAttempt attempt = RequireAttempt(nameof(IdempotencyKey));
-            return attempt.Held.IdempotencyKeyOf($"{attempt.IsUndo} {attempt.Name}");
+            return attempt.Held.IdempotencyKeyOf($"{attempt.IsUndo} {attempt.Begun.Reruns} {attempt.Name}");
         }
     }
 
@@ -77,7 +75,7 @@ public sealed partial class WorkflowContext
     /// <exception cref="InvalidOperationException">The caller is not inside a step.</exception>
     public FencedStore Fenced => RequireAttempt(nameof(Fenced)).Held.Fenced;
 
-    internal ReadOnlyMemory<byte> Result => results.FindLast(static one => !one.Branch.IsLost).Value;
+    internal ReadOnlyMemory<byte> Result { get; private set; }
 
     /// <summary>The workflow's own writes for the transaction that completes the job.</summary>
     internal Func<LoomTransaction, Task>? Completion => completions.Count == 0 ? null : BuildCompletionAsync;
@@ -122,7 +120,8 @@ public sealed partial class WorkflowContext
     /// <summary>
     /// Guards a change of the workflow. It returns false only for a job that an older version has already taken past
     /// its first call for this version, so that job replays the old code. All other jobs take the new code. A job gets
-    /// the same answer in each place, until it continues as new or starts again from the top.
+    /// the same answer in each place, until it continues as new or starts again from the top. Once the answer was true, no
+    /// older version continues the job.
     /// </summary>
     /// <param name="version">The <see cref="JobVersionAttribute"/> that has brought the change.</param>
     /// <exception cref="ArgumentOutOfRangeException">The workflow does not have this version yet.</exception>
@@ -171,9 +170,7 @@ public sealed partial class WorkflowContext
     {
         if (replay.AcceptsCall())
         {
-            Branch branch = replay.Branches.Current;
-            results.RemoveAll(earlier => earlier.Branch == branch);
-            results.Add((branch, JobValues.Write(result, Job.Json)));
+            Result = JobValues.Write(result, Job.Json);
         }
     }
 
@@ -191,7 +188,7 @@ public sealed partial class WorkflowContext
         ArgumentNullException.ThrowIfNull(build);
         if (replay.AcceptsCall())
         {
-            completions.Add((replay.Branches.Current, build));
+            completions.Add(build);
         }
     }
 
@@ -269,7 +266,7 @@ public sealed partial class WorkflowContext
 
     private async Task BuildCompletionAsync(LoomTransaction transaction)
     {
-        foreach ((_, Func<LoomTransaction, Task> build) in completions.Where(one => !one.Branch.IsLost))
+        foreach (Func<LoomTransaction, Task> build in completions)
         {
             await build(transaction).ConfigureAwait(false);
         }

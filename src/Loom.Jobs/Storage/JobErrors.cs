@@ -19,6 +19,12 @@ internal static class JobErrors
             $"The queue {queue} has a job {id}, which may have ended. Nothing was written. {AdviceForTakenId(awaitsUndo)}"
         );
 
+    public static LoomException ScheduleSkips(string queue, string schedule, string lastJob) =>
+        new(
+            LoomErrorCode.JobAlreadyExists,
+            $"The schedule {schedule} in {queue} skips while its last job waits or runs. Nothing was enqueued. Wait for the job {lastJob}, or cancel it."
+        );
+
     public static LoomException SignalRefused(string queue, string id, string name, string why) =>
         new(
             LoomErrorCode.SignalRefused,
@@ -34,5 +40,5 @@ internal static class JobErrors
     private static string AdviceForTakenId(bool awaitsUndo) =>
         awaitsUndo
             ? "Its steps are not undone. Retry or remove that job first."
-            : "Use another id, or set JobOptions.ReplaceExisting or JobOptions.SkipIfExists.";
+            : "The id of a done job stays taken for JobWorkerOptions.IdRetention. Use another id, or set JobOptions.ReplaceExisting or JobOptions.SkipIfExists.";
 }

@@ -12,6 +12,8 @@ namespace Loom.Jobs;
 internal sealed class JobReads(TransactionRunner run, JobKeys keys)
 {
     private const int PageSize = 500;
+    private const int FirstSortedPageSize = 32;
+    private const int MaxSortedPageSize = 32_768;
     private const int PageBytes = 16 << 20;
 
     public static TransactionRunner RunnerOf(ILoomStore store, ReadConsistency? consistency) =>
@@ -134,20 +136,20 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     public ValueTask<List<KeyValue>> AllAsync(KeyRange range, CancellationToken token) =>
         PairsAsync(new RangeQuery(range), token).ToListAsync(token);
 
-    /// <summary>Returns the jobs that match a filter, all as they are at one revision.</summary>
+    /// <summary>Returns the jobs in some folders that match a filter, all as they are at one revision.</summary>
+    /// <param name="folders">The key prefixes to read.</param>
     /// <param name="filter">Chooses the jobs.</param>
-    /// <param name="newestFirst">
-    /// True to return the job that has changed last first. False if the order does not matter: each folder is then read
-    /// by id, which costs less.
+    /// <param name="after">
+    /// Where a list that is sorted newest first continues, or null if the order does not matter.
     /// </param>
     /// <param name="token">Cancels the enumeration.</param>
     public async IAsyncEnumerable<StoredJob> JobsAsync(
+        JobKeys.Family[] folders,
         JobFilter filter,
-        bool newestFirst,
+        ListPosition? after,
         [EnumeratorCancellation] CancellationToken token
     )
     {
-        JobKeys.Family[] folders = keys.FoldersOf(filter.State);
         KeyRange[] ranges = Array.ConvertAll(folders, folder => KeyRange.Prefix(folder[filter.IdPrefix ?? ""]));
         RangeQuery any = new(ranges[0])
         {
@@ -159,19 +161,21 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
 
         // Merges the folders. If the caller stops early, their enumerators are not disposed of, which is harmless
         // because they hold no resource.
-        PriorityQueue<(JobKeys.Family Folder, IAsyncEnumerator<KeyValue> Pairs), long> heads = new();
+        PriorityQueue<(JobKeys.Family Folder, IAsyncEnumerator<KeyValue> Pairs), ListPosition> heads = new(
+            ListPosition.Order
+        );
         foreach ((JobKeys.Family folder, KeyRange range) in folders.Zip(ranges))
         {
             RangeQuery query = new(range) { Revision = revision };
 
             IAsyncEnumerable<KeyValue> pairs;
-            if (!newestFirst)
+            if (after is not { } position)
             {
                 pairs = PairsAsync(query, token);
             }
             else if (TransactionReads.Current is null)
             {
-                pairs = NewestAsync(query, token);
+                pairs = NewestAsync(query, position, token);
             }
             else
             {
@@ -200,7 +204,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         {
             if (await pairs.MoveNextAsync().ConfigureAwait(false))
             {
-                heads.Enqueue((folder, pairs), -pairs.Current.ModRevision.Number);
+                heads.Enqueue((folder, pairs), ListPosition.Of(pairs.Current));
             }
         }
     }
@@ -262,38 +266,38 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     }
 
     /// <summary>
-    /// Returns the keys of a range, the one that has changed last first. The store sorts the whole range for each page,
-    /// so each page is four times as large as the one before, up to a limit.
+    /// Returns the keys of a range that follow a position, the one that has changed last first. The first page is small,
+    /// because most callers want only a few. The pages then grow, because the store passes the newer keys again for each.
     /// </summary>
     private async IAsyncEnumerable<KeyValue> NewestAsync(
         RangeQuery query,
+        ListPosition after,
         [EnumeratorCancellation] CancellationToken token
     )
     {
-        RangeQuery sorted = query with { SortTarget = SortTarget.Mod, SortOrder = SortOrder.Descend, Limit = 128 };
-        while (true)
+        for (long limit = FirstSortedPageSize; ; limit = Math.Min(limit * 4, MaxSortedPageSize))
         {
-            RangeResult page = await PageAsync(sorted, [], token).ConfigureAwait(false);
-
-            // The page may end in the middle of a revision. So the keys of its last revision are read separately.
-            Revision cut = page.HasMore ? page.KeyValues[^1].ModRevision : default;
-            foreach (KeyValue pair in page.KeyValues.TakeWhile(pair => pair.ModRevision != cut))
+            RangeResult? page = null;
+            foreach (RangeQuery part in after.QueriesForRest(query with { Limit = limit, SkipsCount = true }))
             {
-                yield return pair;
+                page = await PageAsync(part, [], token).ConfigureAwait(false);
+                foreach (KeyValue pair in page.KeyValues)
+                {
+                    yield return pair;
+                }
+
+                if (page.HasMore)
+                {
+                    break;
+                }
             }
 
-            if (!page.HasMore)
+            if (page is not { HasMore: true, KeyValues: [.., var last] })
             {
                 yield break;
             }
 
-            RangeQuery rest = query with { MinModRevision = cut, MaxModRevision = cut };
-            await foreach (KeyValue pair in PairsAsync(rest, token).ConfigureAwait(false))
-            {
-                yield return pair;
-            }
-
-            sorted = sorted with { MaxModRevision = new(cut.Number - 1), Limit = Math.Min(sorted.Limit * 4, 32_768) };
+            after = ListPosition.Of(last);
         }
     }
 

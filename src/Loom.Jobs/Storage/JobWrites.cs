@@ -57,6 +57,11 @@ internal static class JobWrites
             to = to?.Settled(now);
         }
 
+        if (from?.State == JobState.Running && to is { State: JobState.Waiting, DueSince: null })
+        {
+            to = to with { WokenAt = now };
+        }
+
         JobRecord? last = to ?? from?.Record;
         to = to is null ? last?.Replacement() : to.Successor() ?? to;
         JobKeys.Family? folder = to is null ? null : FolderOf(keys, id, to, now);
@@ -73,6 +78,12 @@ internal static class JobWrites
         if (from is not null && from.Folder != folder)
         {
             writes.Add(new DeleteOperation(KeyRange.Single(from.Key)));
+        }
+
+        if (from is { Record: { HasOwnId: true, ExpiresAt: null } } && from.Folder == keys.Done)
+        {
+            // A lease deletes such a job, so its completion has already stored the record that keeps its id.
+            writes.Add(keys.Remembered.Delete(id));
         }
 
         Marks before = Marks.Of(keys, id, from?.Record, from?.Folder);
@@ -144,20 +155,10 @@ internal static class JobWrites
         new NestedOperation(new([], [], []) { BacklogRole = BacklogRole.NewWork });
 
     /// <summary>
-    /// Returns the record with which an ended job is retried. A job whose steps were undone starts from the top,
-    /// because their results no longer hold (rule J13).
-    /// </summary>
-    public static JobRecord Revive(JobRecord job, DateTimeOffset now) =>
-        (job is { IsUndone: true, EndsAs: null } ? job.Revived(now).Restarted() : job.Revived(now)) with
-        {
-            RetryRound = job.Round + 1,
-        };
-
-    /// <summary>
     /// Returns the deletes of a job's journal, children and progress if the change restarts the job, and otherwise
     /// nothing. The job keeps its signals and their ids.
     /// </summary>
-    public static Operation[] DropsOfRestart(JobKeys keys, JobRecord before, JobRecord after) =>
+    private static Operation[] DropsOfRestart(JobKeys keys, JobRecord before, JobRecord after) =>
         after.Nonce == before.Nonce && after.Restarts > before.Restarts
             ?
             [
@@ -176,7 +177,7 @@ internal static class JobWrites
             JobState.Waiting when job.IsParked => keys.Parked,
             JobState.Waiting => job.IsDueLater(now) ? keys.Later : keys.Ready,
             JobState.Running => keys.Running,
-            JobState.Done => keys.Done,
+            JobState.Done => job.IsOnlyId ? keys.Remembered : keys.Done,
             _ when JobKeys.ParentOf(id) is not null => keys.FailedChild,
             JobState.Cancelled => keys.Cancelled,
             _ => keys.Dead,
@@ -248,7 +249,7 @@ internal static class JobWrites
 
     /// <summary>
     /// The keys without a value that must exist beside a job's record: its timer, the marks that hold its order key and
-    /// its concurrency key, and the marks that it is being stopped, takes signals or awaits an undo.
+    /// its concurrency key, and the marks that it is being stopped, takes signals or is half done.
     /// Each is null if it is not needed.
     /// </summary>
     private readonly record struct Marks(
@@ -276,7 +277,7 @@ internal static class JobWrites
                 job is { State: JobState.Running, ConcurrencyKey: not null } ? keys.SlotOf(job) : null,
                 job is { IsOpen: true, EndsAs: not null } ? KeyText.Bytes(keys.StopKeyOf(job)) : null,
                 job.IsMailboxOpen ? keys.MailboxKeyOf(job) : null,
-                folder == keys.Dead && job.AwaitsUndo ? keys.AwaitsUndo[id] : null
+                job is { IsHalfDone: true, ParentData: null } ? keys.AwaitsUndo[id] : null
             );
         }
 
@@ -292,7 +293,7 @@ internal static class JobWrites
             }
 
             DateTimeOffset? deadline = job.EndsAs is null ? job.DeadlineAt : null;
-            if (isLater && job.EndsAs is not null)
+            if (isLater && job.CheckChildrenAt < (deadline ?? JobRecord.Never))
             {
                 deadline = job.CheckChildrenAt;
             }

@@ -41,7 +41,7 @@ internal sealed record QueueControl
     /// <summary>
     /// The time up to which the jobs that have started have used up the queue's rate limit, in UTC ticks.
     /// </summary>
-    private long Reached { get; init; }
+    public long Reached { get; private init; }
 
     /// <summary>
     /// The time between the starts of two jobs that the queue's rate limit allows, in ticks, or 0 if it has no rate

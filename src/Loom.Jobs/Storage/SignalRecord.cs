@@ -14,13 +14,14 @@ internal sealed record SignalRecord
     /// <summary>The last part of the signal's key. It is unique, and orders the signals of one transaction.</summary>
     public string Name { get; set; } = "";
 
+    /// <summary>How the error of a parked job names this signal.</summary>
+    public string Label => LabelOf(Name);
+
     /// <summary>The revision at which the signal was stored. A job gets its signals in this order.</summary>
     public long Revision { get; set; }
 
-    /// <summary>
-    /// The kind of the signal's type (see <see cref="JobKindAttribute"/>), which decides which wait receives it.
-    /// </summary>
-    public string Kind { get; set; } = "";
+    /// <summary>The kind and the key of the signal, which decide which wait receives it.</summary>
+    public SignalAddress Address { get; set; }
 
     public ReadOnlyMemory<byte> Value { get; set; }
 
@@ -43,6 +44,8 @@ internal sealed record SignalRecord
     /// this limit no mix of sizes takes more than about 50 MiB.
     /// </summary>
     public static int MaxUnread(int bytes) => Math.Clamp((8 << 20) / Math.Max(bytes, 1), 1, 1000);
+
+    public static string LabelOf(string name) => $"the signal named '{name}'";
 
     /// <summary>Deserializes a stored signal.</summary>
     /// <exception cref="LoomException">Corruption: the value cannot be read.</exception>
@@ -76,10 +79,11 @@ internal sealed record SignalRecord
 
     private static void Layout(ref Fields fields, SignalRecord signal)
     {
-        signal.Kind = fields.Of(signal.Kind) ?? "";
+        string kind = fields.Of(signal.Address.Kind) ?? "";
         signal.Value = fields.Of(signal.Value);
         signal.Name = fields.Of(signal.Name) ?? "";
         signal.Revision = fields.Of(signal.Revision);
         signal.Payload = fields.Of(signal.Payload);
+        signal.Address = new(kind, fields.Of(signal.Address.Key));
     }
 }

@@ -35,11 +35,17 @@ internal sealed class StepEntries
     /// </summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The newest version of the workflow that has written an entry, or 0 if there is none.</summary>
-    public int Version { get; private set; }
+    /// <summary>
+    /// The newest version of the workflow for which a stored entry says that <c>IsVersionAtLeast</c> was true, or 0 if
+    /// there is none. An older version lacks the code that the job has run.
+    /// </summary>
+    public int MinVersion { get; private set; }
 
-    /// <summary>Whether the undo of any step or child has started, other than of the loser of a race.</summary>
-    public bool HasBegunUndo { get; private set; }
+    /// <summary>Whether the workflow has taken the path of a newer version than <see cref="MinVersion"/> shows.</summary>
+    public bool HasUnrecordedVersion => VersionAnswers.NewestYes(VersionAnswers.Text) > MinVersion;
+
+    /// <summary>An entry with <see cref="StepRecord.HasBegunUndo"/>, or null if there has been none.</summary>
+    public StepRecord? Undone { get; private set; }
 
     /// <summary>
     /// How far the runs of the workflow have come so far: the position of the last result that it had received when it
@@ -126,8 +132,8 @@ internal sealed class StepEntries
                 Bytes += SizeOf(entry) - SizeOf(entries.GetValueOrDefault(entry.Key));
                 entries[entry.Key] = entry;
                 changes.Add(entry.Key);
-                Version = Math.Max(Version, entry.WrittenBy);
-                HasBegunUndo |= entry is { HasBegunUndo: true, IsLost: false };
+                MinVersion = Math.Max(MinVersion, VersionAnswers.NewestYes(entry.VersionAnswers));
+                Undone ??= entry.HasBegunUndo ? entry : null;
                 VersionAnswers.Add(entry.VersionAnswers);
                 NoteCall(entry);
             }

@@ -73,8 +73,8 @@ internal sealed record StepRecord
 
     /// <summary>
     /// Whether <see cref="Result"/> is there only for the undo, and the workflow never receives it. That happens if the
-    /// step's function has returned but its own writes have failed, or if the step has run again after its job was
-    /// stopped.
+    /// step's function has returned but its own writes have failed, or if the step has finished after its branch or
+    /// its job was stopped.
     /// </summary>
     public bool HasLateResult { get; set; }
 
@@ -127,14 +127,44 @@ internal sealed record StepRecord
     /// </summary>
     public bool IsCancelled { get; set; }
 
-    /// <summary>The input that the workflow has given to the step. It is empty if that was null, or there was none.</summary>
+    /// <summary>The input that the step's undo gets. It is empty if that was null, or the step has no undo.</summary>
     public ReadOnlyMemory<byte> Input { get; set; }
 
-    /// <summary>Whether the workflow has given the step an input.</summary>
+    /// <summary>Whether <see cref="Input"/> is stored.</summary>
     public bool HasInput { get; set; }
 
-    /// <summary>Whether the undo of this call was started because its branch has lost a race.</summary>
-    public bool IsLost { get; set; }
+    /// <summary>
+    /// How often this step was undone before it had finished, and then ran again. It is part of the idempotency keys,
+    /// because the other system would otherwise answer the new run with the work that was undone.
+    /// </summary>
+    public int Reruns { get; set; }
+
+    /// <summary>
+    /// Whether the workflow has made this call in reaction to a failure that a retry has withdrawn since. A replay need
+    /// not make it again, and if it does, it gets the recorded result.
+    /// </summary>
+    public bool IsLeftOver { get; set; }
+
+    /// <summary>
+    /// Whether this step was withdrawn while its attempt had no recorded end, or this plain child has ended in doubt. If
+    /// it may run at most once, a retry of the job must not simply run it again.
+    /// </summary>
+    public bool WasInterrupted { get; set; }
+
+    /// <summary>
+    /// Whether the attempt that has begun last is the last that this step may have. It is stored because another version
+    /// of the workflow may allow more.
+    /// </summary>
+    public bool IsLastAttempt { get; set; }
+
+    /// <summary>For a child, its <see cref="JobRecord.RetryRefusal"/>.</summary>
+    public string? RetryRefusal { get; set; }
+
+    /// <summary>
+    /// What a person must learn although this call may count as undone: the <see cref="JobRecord.Report"/> of a child, or
+    /// that a step has ignored its token. It is null if there is nothing.
+    /// </summary>
+    public string? Unfinished { get; set; }
 
     /// <summary>
     /// The answers that <c>IsVersionAtLeast</c> had given when this entry was written, separated by spaces. For
@@ -154,6 +184,10 @@ internal sealed record StepRecord
     /// <summary>Whether this step, wait or child has a result or a failure to deliver to the workflow.</summary>
     public bool HasEnded => State == JobState.Done || (State == JobState.Dead && !IsCancelled);
 
+    /// <summary>Whether this is a stored step whose last attempt has begun, and has no recorded end.</summary>
+    public bool IsInFlight =>
+        this is { Kind: JobStepKind.Step, State: JobState.Waiting, DueAt: null, ModRevision: > 0 };
+
     /// <summary>Whether this is a child that has not ended, or is being undone.</summary>
     public bool IsOpenChild => Kind == JobStepKind.Child && (State == JobState.Waiting || Undo == JobUndoState.Running);
 
@@ -163,20 +197,24 @@ internal sealed record StepRecord
     public bool AwaitsUndo => Undo is not (JobUndoState.None or JobUndoState.Done);
 
     /// <summary>
-    /// Whether the undo of this call has started. The call's effects may then be gone, so the job cannot continue from
-    /// its result.
+    /// Whether an undo keeps the job from going on: it has started for a result that the workflow has received, or it
+    /// has not ended. A step that was undone before it had finished can simply run again.
     /// </summary>
     public bool HasBegunUndo =>
-        Undo is not (JobUndoState.None or JobUndoState.Possible)
-        && (Kind == JobStepKind.Step || State == JobState.Done);
+        this
+            is { State: JobState.Done, Undo: not (JobUndoState.None or JobUndoState.Possible) }
+                or {
+                    Kind: JobStepKind.Step,
+                    State: not JobState.Cancelled,
+                    Undo: JobUndoState.Running or JobUndoState.Failed
+                };
 
     /// <summary>The entry as messages name it, such as <c>step 'charge'</c>.</summary>
     public string Subject => SubjectOf(Kind, Name);
 
     public static string SubjectOf(JobStepKind kind, string name) => $"{kind.ToString().ToLowerInvariant()} '{name}'";
 
-    public static bool IsBookkeepingKind(JobStepKind kind) =>
-        kind is JobStepKind.Stop or JobStepKind.Undo or JobStepKind.CleanUp;
+    public static bool IsBookkeepingKind(JobStepKind kind) => kind is JobStepKind.Stop or JobStepKind.CleanUp;
 
     public static string KeyOf(JobStepKind kind, string name) => $"{kind}/{name}";
 
@@ -215,6 +253,15 @@ internal sealed record StepRecord
 
     public byte[] ToBytes() => Fields.Write(this, Layout);
 
+    /// <summary>Returns the entry as withdrawn, so that no replay receives its result, its failure or its cancel.</summary>
+    public StepRecord Withdrawn() =>
+        this with
+        {
+            State = JobState.Cancelled,
+            DueAt = null,
+            WasInterrupted = WasInterrupted || IsInFlight,
+        };
+
     /// <summary>
     /// Rebuilds the record of a child job that has ended from this journal entry of its parent, for a retry or an undo.
     /// The entry does not say whether the child has saved a progress, so the record assumes that it has.
@@ -228,6 +275,7 @@ internal sealed record StepRecord
             SkipsUndoBefore = 0,
             HasSteps = ChildHasSteps,
             HasProgress = true,
+            InDoubt = WasInterrupted ? JobRecord.Handler : null,
         };
 
     /// <summary>
@@ -245,7 +293,15 @@ internal sealed record StepRecord
             _ when outcome.IsUndone || State != JobState.Waiting => JobUndoState.Done,
             _ => JobUndoState.None,
         };
-        StepRecord known = this with { Undo = undo, ChildRound = outcome.Round, ChildHasSteps = outcome.HasSteps };
+        StepRecord known = this with
+        {
+            Undo = undo,
+            ChildRound = outcome.Round,
+            ChildHasSteps = outcome.HasSteps,
+            RetryRefusal = outcome.RetryRefusal,
+            Unfinished = outcome.Report ?? (IsPlainAndUnfinished(outcome) ? JobRecord.HandlerUnfinished : Unfinished),
+            WasInterrupted = outcome is { InDoubt: JobRecord.Handler, Verdict: not JobVerdict.Repeat },
+        };
         if (outcome.Restarts > 0 || outcome.HasMailbox)
         {
             known.Child = LastRunOf(outcome).ToBytes();
@@ -329,6 +385,19 @@ internal sealed record StepRecord
     private static bool HoldsParent(JobRecord child) =>
         child.UndoError is not null && (child.EndsAs is null || child.StopKeys is null);
 
+    /// <summary>
+    /// Returns whether the handler of a plain child had begun when its parent stopped it. It is like a step.
+    /// </summary>
+    private static bool IsPlainAndUnfinished(JobRecord child) =>
+        child
+            is {
+                State: JobState.Cancelled,
+                IsStoppedByParent: true,
+                HasSteps: false,
+                ClaimedVersion: 0,
+                Worker: not null
+            };
+
     private static void Layout(ref Fields fields, StepRecord step)
     {
         step.State = (JobState)fields.Of((int)step.State);
@@ -361,7 +430,12 @@ internal sealed record StepRecord
         step.Input = fields.Of(step.Input);
         step.HasInput = fields.Of(step.HasInput);
         step.ChildEndsAs = fields.Of((int)(step.ChildEndsAs ?? 0)) is not 0 and var end ? (JobState)end : null;
-        step.IsLost = fields.Of(step.IsLost);
+        step.IsLeftOver = fields.Of(step.IsLeftOver);
+        step.WasInterrupted = fields.Of(step.WasInterrupted);
+        step.IsLastAttempt = fields.Of(step.IsLastAttempt);
+        step.Reruns = fields.Of(step.Reruns);
+        step.RetryRefusal = fields.Of(step.RetryRefusal);
+        step.Unfinished = fields.Of(step.Unfinished);
         step.VersionAnswers = fields.Of(step.VersionAnswers);
     }
 }

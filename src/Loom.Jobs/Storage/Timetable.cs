@@ -125,8 +125,15 @@ internal static class Timetable
     /// Returns the transaction that enqueues the due job of a schedule and stores its next time. If several workers
     /// send it, only one succeeds. It fails while the queue is paused.
     /// </summary>
+    /// <remarks>With <paramref name="standIn"/>, the job gets the kind and the payload of that other definition.</remarks>
     /// <exception cref="ArgumentException">This machine does not know the time zone.</exception>
-    public static Transaction Fire(JobKeys keys, JobSchedule schedule, long modRevision, DateTimeOffset now)
+    public static Transaction Fire(
+        JobKeys keys,
+        JobSchedule schedule,
+        long modRevision,
+        DateTimeOffset now,
+        JobSchedule? standIn = null
+    )
     {
         DateTimeOffset after = schedule.Options.CatchUp == JobCatchUp.Each ? schedule.NextRunAt : now;
         byte[] key = keys.Schedule[schedule.Name];
@@ -139,8 +146,13 @@ internal static class Timetable
             CultureInfo.InvariantCulture,
             $"{schedule.Name}@{schedule.NextRunAt.UtcDateTime:yyyy-MM-ddTHH:mm:ss}Z"
         );
-        JobRecord job = schedule.Options.ForJobs().ToRecord(schedule.NextRunAt) with { Trace = null };
-        Operation[] fire = [Advance(id), Enqueue(keys, id, job, schedule)];
+        JobSchedule source = standIn ?? schedule;
+        JobRecord job = schedule.Options.ForJobs().ToRecord(schedule.NextRunAt) with
+        {
+            Trace = null,
+            Kind = source.Options.Kind,
+        };
+        Operation[] fire = [Advance(id), new NestedOperation(Enqueue(keys, id, job, source))];
         if (schedule is { Options.SkipIfRunning: true, LastJobId: { } last })
         {
             fire = [new NestedOperation(new(keys.IsNotOpen(last), fire, [Advance(last)]))];
@@ -151,28 +163,54 @@ internal static class Timetable
 
     /// <summary>
     /// Returns the transaction that enqueues an extra job of a schedule now, and keeps its next time. The transaction
-    /// fails if the schedule has changed, or if it has <c>SkipIfRunning</c> and its last job has not ended.
+    /// fails if the schedule has changed, if the id is taken, or if it has <c>SkipIfRunning</c> and its last job has not
+    /// ended.
     /// </summary>
-    public static Transaction Trigger(JobKeys keys, JobSchedule schedule, long modRevision, DateTimeOffset now)
+    public static Transaction Trigger(
+        JobKeys keys,
+        JobSchedule schedule,
+        long modRevision,
+        string id,
+        DateTimeOffset now
+    )
     {
-        // Only this id has milliseconds, so it can never collide with the id of a regular job of the schedule.
-        string id = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{schedule.Name}@{now.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fff}Z"
-        );
         Compare[] lastHasEnded = schedule is { Options.SkipIfRunning: true, LastJobId: { } last }
             ? keys.IsNotOpen(last)
             : [];
-        JobRecord job = schedule.Options.ForJobs().ToRecord(now);
-        return new Transaction(
-            [ModRevision(keys.Schedule[schedule.Name]) == modRevision, .. lastHasEnded],
-            [
-                keys.Schedule.Put(schedule.Name, ToBytes(schedule with { LastJobId = id })),
-                Enqueue(keys, id, job, schedule),
-            ],
-            []
+        Transaction add = Enqueue(keys, id, schedule.Options.ForJobs().ToRecord(now), schedule);
+        return add with
+        {
+            Compares = [ModRevision(keys.Schedule[schedule.Name]) == modRevision, .. lastHasEnded, .. add.Compares],
+            Success = [keys.Schedule.Put(schedule.Name, ToBytes(schedule with { LastJobId = id })), .. add.Success],
+        };
+    }
+
+    /// <summary>
+    /// Returns the id of an extra job of a schedule. It has milliseconds, so it never collides with the id of a regular
+    /// job. If the last job has this time or one shortly after it, as under a clock that stands still, the id follows it.
+    /// </summary>
+    public static string IdOfExtraJob(JobSchedule schedule, DateTimeOffset now)
+    {
+        DateTimeOffset? afterLast = TimeOfJob(schedule.Name, schedule.LastJobId)?.AddMilliseconds(1);
+        DateTimeOffset time = afterLast > now && afterLast < now + Slack ? afterLast.Value : now;
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{schedule.Name}@{time.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fff}Z"
         );
     }
+
+    /// <summary>Returns the time in the id of a schedule's job, or null if this is no such id.</summary>
+    public static DateTimeOffset? TimeOfJob(string schedule, string? id) =>
+        id?.StartsWith(schedule + '@', StringComparison.Ordinal) == true
+        && DateTimeOffset.TryParseExact(
+            id.AsSpan(schedule.Length + 1),
+            "yyyy-MM-ddTHH:mm:ss.FFF'Z'",
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal,
+            out DateTimeOffset time
+        )
+            ? time
+            : null;
 
     /// <summary>
     /// Returns a schedule as paused or resumed. A resumed schedule continues from now, so the times during its pause
@@ -188,8 +226,8 @@ internal static class Timetable
                     : stored.NextRunAt,
         };
 
-    private static NestedOperation Enqueue(JobKeys keys, string id, JobRecord job, JobSchedule schedule) =>
-        new(JobWrites.AddIfFree(keys, NewJob.Of(id, job, schedule.Payload)));
+    private static Transaction Enqueue(JobKeys keys, string id, JobRecord job, JobSchedule schedule) =>
+        JobWrites.AddIfFree(keys, NewJob.Of(id, job, schedule.Payload));
 
     /// <summary>
     /// Throws if an expression has both a day of the month and a day of the week. Cronos wants both to match and
@@ -211,7 +249,7 @@ internal static class Timetable
         }
     }
 
-    private static DateTimeOffset? Next(string cron, string zone, DateTimeOffset after)
+    public static DateTimeOffset? Next(string cron, string zone, DateTimeOffset after)
     {
         ArgumentNullException.ThrowIfNull(zone);
         TimeZoneInfo? found = TimeZoneInfo.Utc;

@@ -14,6 +14,13 @@ internal sealed class VersionAnswers
     /// <inheritdoc cref="StepRecord.VersionAnswers"/>
     public string? Text { get; private set; }
 
+    /// <summary>Returns the newest version for which these answers have a yes, or 0 if they have none.</summary>
+    public static int NewestYes(string? answers) =>
+        answers
+            ?.Split(' ')
+            .Max(answer => int.TryParse(answer, NumberStyles.None, CultureInfo.InvariantCulture, out int yes) ? yes : 0)
+        ?? 0;
+
     /// <summary>Adds the answers that an entry of the journal has.</summary>
     public void Add(string? answers)
     {

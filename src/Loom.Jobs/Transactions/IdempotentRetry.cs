@@ -1,14 +1,8 @@
-using Loom.Core.Locks;
-
 namespace Loom.Jobs;
 
 /// <summary>
 /// Retries an idempotent write of a worker until it gets a response, for example across a change of leader.
 /// </summary>
-/// <remarks>
-/// The worker's lease bounds the retries. Without a quorum the lease is lost within its TTL, and the worker's claims
-/// end with it.
-/// </remarks>
 internal static class IdempotentRetry
 {
     /// <summary>
@@ -20,17 +14,18 @@ internal static class IdempotentRetry
     public static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Calls <paramref name="write"/> until it returns, fails with a permanent error, or the lease is lost.
+    /// Calls <paramref name="write"/> until it returns, fails with a permanent error, or <paramref name="keepsTrying"/>
+    /// returns false.
     /// </summary>
     /// <returns>
     /// The response, and whether an earlier try had an unknown outcome, and so may have been applied too.
     /// </returns>
     /// <exception cref="LoomException">
-    /// The error is permanent, or was the last before the lease was lost. Its outcome covers all tries.
+    /// The error is permanent, or was the last before the caller gave up. Its outcome covers all tries.
     /// </exception>
     public static async ValueTask<(T Response, bool InDoubt)> RunAsync<T>(
         Func<ValueTask<T>> write,
-        RenewedLease lease,
+        Func<bool> keepsTrying,
         CancellationToken token
     )
     {
@@ -40,7 +35,7 @@ internal static class IdempotentRetry
             {
                 return (await write().ConfigureAwait(false), inDoubt);
             }
-            catch (LoomException error) when (error.MayRetryIfIdempotent && lease.Lives)
+            catch (LoomException error) when (error.MayRetryIfIdempotent && keepsTrying())
             {
                 inDoubt |= error.Outcome == WriteOutcome.Unknown;
             }

@@ -46,6 +46,7 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(JobListOutput))]
 [JsonSerializable(typeof(JobOutput))]
 [JsonSerializable(typeof(JobPurgeOutput))]
+[JsonSerializable(typeof(JobTriggerOutput))]
 [JsonSerializable(typeof(JobStepsOutput))]
 [JsonSerializable(typeof(WorkerOutput))]
 [JsonSerializable(typeof(QueueOutput))]

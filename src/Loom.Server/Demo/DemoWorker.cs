@@ -16,11 +16,8 @@ internal static class DemoWorker
 
     public static readonly IReadOnlyList<string> Steps = ["create", "configure", "start"];
 
-    /// <summary>
-    /// The TTL of a worker's lease. It is shorter than the default of 4 s, so that even the shortest demo shows a
-    /// takeover.
-    /// </summary>
-    public static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(3);
+    /// <summary>It is far shorter than the default, so that even the shortest demo shows a takeover.</summary>
+    private static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Runs the worker until the store closes.</summary>
@@ -29,7 +26,7 @@ internal static class DemoWorker
         JobWorkerOptions options = new()
         {
             MaxConcurrency = 3,
-            LeaseTimeToLive = TimeToLive,
+            SilenceTimeout = SilenceTimeout,
             RepeatedCrashDelay = StepTime,
             LoggerFactory = logs,
         };

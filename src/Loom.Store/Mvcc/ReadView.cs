@@ -64,6 +64,16 @@ internal readonly struct ReadView(
         visitor = metered.Visitor;
     }
 
+    /// <summary>
+    /// Walks the recently written keys of a range (see <see cref="KeyIndex.VisitRecent(KeyRange, long,
+    /// IRecentKeyVisitor, WorkMeter?)"/>).
+    /// </summary>
+    public void VisitRecent(KeyRange range, long at, IRecentKeyVisitor visitor)
+    {
+        meter?.ChargeSeek(range);
+        index.VisitRecent(range, RevisionToRead(at), visitor, meter);
+    }
+
     public bool TryGetLease(ReadOnlySpan<byte> key, in KeyHead head, out long lease)
     {
         lease = 0;

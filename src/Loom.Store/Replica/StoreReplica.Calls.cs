@@ -104,6 +104,15 @@ internal sealed partial class StoreReplica
         Command command,
         ClientWrite? write,
         CancellationToken cancellationToken
+    ) =>
+        isLent
+            ? ProposeUnlessPausedAsync(command, write, cancellationToken)
+            : ProposeNowAsync(command, write, cancellationToken);
+
+    private ValueTask<ProposalResult> ProposeNowAsync(
+        Command command,
+        ClientWrite? write,
+        CancellationToken cancellationToken
     )
     {
         Observer?.Writers.Sample(command);
@@ -212,6 +221,11 @@ internal sealed partial class StoreReplica
     public ValueTask WaitAsync(ReadConsistency consistency, ReadScope scope, CancellationToken cancellationToken)
     {
         ThrowIfClosed();
+        if (isLent && !consistency.IsLocal && WaitWhilePausedAsync(cancellationToken) is { IsCompleted: false } pause)
+        {
+            return WaitAfterPauseAsync(pause, consistency, scope, cancellationToken);
+        }
+
         if (consistency.MaxAge is { } maxAge)
         {
             return bounded.WaitAsync(maxAge, cancellationToken);

@@ -53,6 +53,11 @@ internal static class RangeRule
             };
         }
 
+        if (FirstByRevision.CanRun(query) && state is ReadView published)
+        {
+            return new FirstByRevision(query, published).Run();
+        }
+
         if (IsChosen(query))
         {
             return RunChosen(query, OrderOf(query), query.IsFiltered, state);

@@ -9,11 +9,19 @@ namespace Loom.Testing.Clock;
 /// </summary>
 internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock, IWorkerFaults
 {
+    private volatile TaskCompletionSource paused = NewSignal();
+
+    // It exists only during a pause.
+    private volatile TaskCompletionSource? resumed;
+
     /// <summary>
     /// Whether the process is paused. Its timers then do not fire, and the clock does not wait for it to renew its
     /// leases. Read it under the clock's lock.
     /// </summary>
-    public bool IsPaused { get; private set; }
+    public bool IsPaused => resumed is not null;
+
+    /// <summary>A task that is complete while the process is paused.</summary>
+    public Task Paused => paused.Task;
 
     public bool KillsAfterEachStep => clock.KillsAfterEachStep;
 
@@ -43,12 +51,49 @@ internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock,
 
     public IDisposable Watch(IBackgroundWork work) => clock.Workers.Add(this, work);
 
-    public void SetPaused(bool isPaused)
+    public void Pause()
     {
         lock (clock.Gate)
         {
-            IsPaused = isPaused;
+            resumed ??= NewSignal();
+            paused.TrySetResult();
             clock.BrakesChanged();
         }
     }
+
+    public void EndPause()
+    {
+        lock (clock.Gate)
+        {
+            if (resumed is { } waiting)
+            {
+                paused = NewSignal();
+                resumed = null;
+                waiting.SetResult();
+                clock.BrakesChanged();
+            }
+        }
+    }
+
+    /// <summary>Waits until the process is not paused.</summary>
+    /// <exception cref="TimeoutException">The pause has lasted for a minute of real time.</exception>
+    public async Task WaitWhilePausedAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (resumed is { } end)
+            {
+                await end.Task.WaitAsync(TestClock.Timeout, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (TimeoutException)
+        {
+            throw new TimeoutException(
+                "A call has waited for a minute of real time, because its process is paused. "
+                    + "Call ResumeAsync first, or make the call on the store of the test."
+            );
+        }
+    }
+
+    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

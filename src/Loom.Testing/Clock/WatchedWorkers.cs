@@ -36,7 +36,7 @@ internal sealed class WatchedWorkers(TestClock clock)
             DateTimeOffset first = DateTimeOffset.MaxValue;
             foreach (Watched one in running)
             {
-                DateTimeOffset until = await one.Work.IdleUntilAsync(withHandlers).ConfigureAwait(false);
+                DateTimeOffset until = await one.IdleUntilAsync(withHandlers).ConfigureAwait(false);
                 first = until < first ? until : first;
             }
 
@@ -72,7 +72,17 @@ internal sealed class WatchedWorkers(TestClock clock)
     {
         public ProcessTime Process => process;
 
-        public IBackgroundWork Work => work;
+        /// <summary>
+        /// Asks the worker, unless its process is paused meanwhile. The answer may need a write, which would then wait
+        /// for the end of the pause.
+        /// </summary>
+        public async Task<DateTimeOffset> IdleUntilAsync(bool withHandlers)
+        {
+            Task paused = process.Paused;
+            Task<DateTimeOffset> answer = work.IdleUntilAsync(withHandlers).AsTask();
+            await Task.WhenAny(answer, paused).ConfigureAwait(false);
+            return answer.IsCompleted ? await answer.ConfigureAwait(false) : DateTimeOffset.MinValue;
+        }
 
         public void Dispose() => owner.Remove(this);
     }

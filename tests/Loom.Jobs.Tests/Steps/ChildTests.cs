@@ -196,30 +196,6 @@ public sealed class ChildTests
     }
 
     [Test]
-    public async Task A_child_that_has_undone_itself_begins_anew_when_its_parent_is_retried()
-    {
-        await using StepQueue queue = new();
-        bool isBroken = true;
-        queue["order"] = async job =>
-        {
-            await queue.Step(job, "charge");
-            await (isBroken ? queue.Fail(job, "ship") : queue.Step(job, "ship"));
-        };
-        queue["main"] = async job =>
-        {
-            await queue.Step(job, "mail", hasUndo: false);
-            await job.CallChildAsync("order", 1, Of("order"));
-        };
-        await queue.BeginAsync();
-
-        isBroken = false;
-        await queue.Jobs.RetryAsync(Id);
-
-        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
-        Assert.That(queue.Notes, Is.EqualTo("mail, charge, ship, undo charge, charge, ship"));
-    }
-
-    [Test]
     public async Task A_child_with_the_order_key_of_a_job_above_it_is_refused([Values("last", "middle")] string kind)
     {
         await using StepQueue queue = new();

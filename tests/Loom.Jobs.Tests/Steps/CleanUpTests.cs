@@ -306,8 +306,13 @@ public sealed class CleanUpTests
         Assert.That(await (skips ? queue.Jobs.SkipFailedUndoAsync(Id) : queue.Jobs.RetryAsync(Id)));
         await queue.ExpectAsync(JobState.Dead, skips ? "a" : "a, undo a");
 
-        Assert.That(await (skips ? queue.Jobs.SkipFailedUndoAsync(Id) : queue.Jobs.RetryAsync(Id)));
-        await queue.ExpectAsync(JobState.Done, skips ? "a" : "a, undo a, a, b");
+        // The child's step is undone, so a retry must not run it again.
+        await queue.Jobs.RetryAsync(Id);
+        JobInfo refused = await queue.ExpectAsync(JobState.Dead, skips ? "a" : "a, undo a");
+        Assert.That(refused.Error, Does.Contain("Clean up by hand, and skip it"));
+
+        Assert.That(await queue.Jobs.SkipFailedUndoAsync(Id));
+        await queue.ExpectAsync(JobState.Done, skips ? "a" : "a, undo a");
     }
 
     [Test]

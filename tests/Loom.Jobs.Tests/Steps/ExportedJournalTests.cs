@@ -13,7 +13,7 @@ public sealed class ExportedJournalTests
     [TestCase("nothing", null)]
     [TestCase("guarded step", null)]
     [TestCase("step", "asks for the step 'check'")]
-    [TestCase("input", "another input")]
+    [TestCase("input", null)]
     [TestCase("undo", "no undo for the step 'charge'")]
     public async Task A_change_is_judged_by_a_waiting_and_by_a_finished_job(string change, string? error)
     {

@@ -62,7 +62,11 @@ public sealed class HandlerTests
         {
             int sum = 0;
             job.OnSignal<Purchase>(bid => sum += bid.Amount);
-            await job.CallChildAsync("c", 1, Of("child"), "other");
+            await job.RaceAsync(
+                "sale",
+                () => job.CallChildAsync("c", 1, Of("child"), "other"),
+                () => job.WaitUntilAsync("sold out", () => sum > 9)
+            );
             await queue.Step(job, $"{sum}");
             await job.DelayAsync("pause", FromHours(1));
         };
@@ -129,6 +133,107 @@ public sealed class HandlerTests
         await queue.Jobs.SignalAsync(Id, new Purchase(3));
 
         await queue.ExpectAsync(JobState.Done, "1, 2, 3", FromHours(2));
+    }
+
+    [Test]
+    public async Task An_item_that_comes_during_the_last_call_is_handled_by_the_next_run(
+        [Values("step", "child", "step with a time limit", "step with a withdrawal")] string last,
+        [Values] bool continues
+    )
+    {
+        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
+        queue.Test.KillsWorkerAfterEachStep = true;
+        queue["child"] = job => job.StepAsync("pack", _ => PackAsync(job.GetPayload<int>()));
+        queue["main"] = async job =>
+        {
+            Queue<Purchase> inbox = [];
+            job.OnSignal<Purchase>(inbox.Enqueue);
+            await job.WaitUntilAsync("purchase", () => inbox.Count > 0);
+            int item = inbox.Dequeue().Amount;
+            Task StepAsync() => job.StepAsync("pack", _ => PackAsync(item));
+            await (
+                last switch
+                {
+                    "step" => StepAsync(),
+                    "child" => job.CallChildAsync("pack", item, Of("child")),
+                    "step with a time limit" => job.RaceAsync("r", StepAsync, () => job.DelayAsync("d", FromDays(1))),
+                    _ => job.RaceAsync("r", StepAsync, () => job.WaitForSignalAsync<Withdrawal>(FromDays(1))),
+                }
+            );
+            await (continues ? job.ContinueAsNewAsync("payload") : Task.CompletedTask);
+        };
+        queue.Broken.Add("pack");
+        queue.Start();
+        await SendAsync(1);
+        await queue.RunAsync();
+
+        await SendAsync(2);
+        await SendAsync(3);
+        await queue.RunAsync();
+        queue.Broken.Clear();
+
+        await queue.ExpectAsync(continues ? JobState.Waiting : JobState.Done, "1, 2, 3", FromHours(1));
+
+        Task PackAsync(int item) => queue.Broken.Count > 0 ? throw new IOException("No box.") : queue.Note($"{item}");
+
+        Task SendAsync(int item) =>
+            queue.Jobs.SignalOrEnqueueAsync("payload", Of("main") with { Id = Id }, new Purchase(item));
+    }
+
+    [Test]
+    public async Task A_wait_beside_a_child_returns_with_the_signals_that_came_before_its_end(
+        [Values("delay", "condition", "signal", "timeout")] string wait
+    )
+    {
+        await using StepQueue queue = new();
+        queue["child"] = job => job.DelayAsync("month", FromDays(30));
+        queue["main"] = async job =>
+        {
+            int sum = 0;
+            job.OnSignal<Purchase>(bid => sum += bid.Amount);
+            Task child = job.CallChildAsync("c", 1, Of("child"));
+            Task end = wait switch
+            {
+                "delay" => job.DelayAsync("close", FromHours(1)),
+                "condition" => job.WaitUntilAsync("enough", () => sum >= 3),
+                _ => job.WaitForSignalAsync<Approval>(FromHours(wait == "signal" ? 9 : 1)),
+            };
+            await end.ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+            );
+            await queue.Step(job, $"{sum}");
+            await child;
+        };
+        await queue.BeginAsync();
+        await queue.Jobs.SignalAsync(Id, new Purchase(1));
+        await queue.RunAsync();
+
+        await queue.WhilePausedAsync(async () =>
+        {
+            await queue.Jobs.SignalAsync(Id, new Purchase(2));
+            await queue.Test.AdvanceAsync(FromHours(2));
+            await queue.Jobs.SignalAsync(Id, new Approval("ann"));
+            await queue.Jobs.SignalAsync(Id, new Purchase(4));
+        });
+
+        await queue.ExpectAsync(JobState.Waiting, "3", FromHours(1));
+    }
+
+    [Test]
+    public async Task A_wait_of_no_time_shows_a_signal_that_came_during_the_step_before_it()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            bool isWithdrawn = false;
+            job.OnSignal<Withdrawal>(_ => isWithdrawn = true);
+            await job.StepAsync("pack", ct => queue.Jobs.SignalAsync(Id, new Withdrawal("ann"), ct));
+            await queue.Step(job, $"{await job.WaitUntilAsync("withdrawn", () => isWithdrawn, Zero)}");
+        };
+
+        await queue.BeginAsync();
+
+        Assert.That(queue.Notes, Is.EqualTo("True"));
     }
 
     [Test]

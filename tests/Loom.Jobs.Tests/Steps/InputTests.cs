@@ -6,7 +6,7 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 
 namespace Loom.Jobs.Tests.Steps;
 
-/// <summary>Goal: a replay has the inputs and the answers for versions that the first run had (J12).</summary>
+/// <summary>Goal: an undo has the input, and a replay the answers for versions, that the first run had (J12).</summary>
 [OnEachStore]
 [Needs(Need.Memory)]
 public sealed class InputTests
@@ -37,43 +37,67 @@ public sealed class InputTests
     }
 
     [Test]
-    public async Task Another_input_parks_the_job_and_a_cancel_refunds_the_recorded_one()
+    public async Task Another_input_parks_nothing_and_a_cancel_refunds_the_recorded_one()
     {
-        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
+        await using StepQueue queue = new();
         int price = 100;
         queue["main"] = async job =>
         {
             await job.StepAsync("charge", price, (sum, _) => queue.Note($"+{sum}"), (sum, _) => queue.Note($"-{sum}"));
+            await job.StepAsync("mail", $"paid {price}", (text, _) => queue.Note(text));
             await job.WaitForSignalAsync<Approval>(FromDays(99));
-            await queue.Step(job, "ship");
+            await job.StepAsync("ship", price, (sum, _) => queue.Note($"ship {sum}"));
+            await job.DelayAsync("later", FromDays(99));
         };
         await queue.BeginAsync();
 
         price = 150;
         await queue.Jobs.SignalAsync(Id, new Approval("ann"));
-        await queue.ExpectAsync(JobState.Parked, "+100");
-        Assert.That((await queue.RunAsync()).Error, Does.Contain("another input"));
+        await queue.ExpectAsync(JobState.Waiting, "+100, paid 100, ship 150");
 
         await queue.Jobs.CancelAsync(Id);
-        await queue.ExpectAsync(JobState.Cancelled, "+100, -100");
+        await queue.ExpectAsync(JobState.Cancelled, "+100, paid 100, ship 150, -100");
     }
 
     [Test]
-    public async Task A_dictionary_in_another_order_is_the_same_input()
+    public async Task A_step_that_has_begun_keeps_its_input_only_if_it_has_an_undo([Values] bool hasUndo)
     {
-        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
-        string[] keys = ["x", "y"];
-        queue["main"] = async job =>
-        {
-            await job.StepAsync("a", keys.ToDictionary(key => key), (_, _) => queue.Note("a"));
-            await job.WaitForSignalAsync<Approval>(FromDays(99));
-        };
+        await using StepQueue queue = new();
+        string machine = "old";
+        bool isDown = true;
+        queue["main"] = job =>
+            job.StepAsync(
+                "create",
+                machine,
+                (name, _) => isDown ? throw new IOException("down") : queue.Note(name),
+                undo: hasUndo ? (name, _) => queue.Note($"undo {name}") : null
+            );
         await queue.BeginAsync();
 
-        keys = ["y", "x"];
-        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
+        machine = "new";
+        isDown = false;
 
-        await queue.ExpectAsync(JobState.Done, "a");
+        await queue.ExpectAsync(JobState.Done, hasUndo ? "old" : "new", FromMinutes(1));
+    }
+
+    [Test]
+    public async Task A_talk_of_100_turns_stores_each_turn_once()
+    {
+        await using StepQueue queue = new(async job =>
+        {
+            List<string> talk = [];
+            for (int turn = 0; turn < 100; turn++)
+            {
+                talk.Add(await job.StepAsync($"turn {turn}", talk, (_, _) => Task.FromResult(new string('x', 2000))));
+            }
+        });
+
+        Assert.That((await queue.BeginAsync()).State, Is.EqualTo(JobState.Done));
+
+        IReadOnlyList<KeyValue> stored = queue.Test.Store.Local().Range(KeyRange.All).KeyValues;
+        long bytes = stored.Sum(pair => pair.Key.Length + pair.Value.Length);
+        TestContext.Out.WriteLine($"stored bytes: {bytes}");
+        Assert.That(bytes, Is.InRange(200_000, 250_000));
     }
 
     [Test]
@@ -105,53 +129,6 @@ public sealed class InputTests
     }
 
     [Test]
-    public async Task An_older_version_does_not_take_a_job_that_a_newer_one_has_continued()
-    {
-        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
-        queue.Version = 2;
-        queue["main"] = async job =>
-        {
-            if (queue.Version == 2)
-            {
-                queue.Version = 1;
-                await job.ContinueAsNewAsync("next");
-            }
-        };
-        await queue.BeginAsync();
-
-        await queue.ExpectAsync(JobState.Parked, "");
-        Assert.That((await queue.RunAsync()).Error, Does.Contain("Deploy version 2"));
-    }
-
-    [Test]
-    public async Task A_step_with_one_attempt_does_not_run_again_after_a_death()
-    {
-        await using StepQueue queue = new() { DoneRetention = FromDays(1) };
-        queue["main"] = async job =>
-        {
-            await job.StepAsync(
-                "wire",
-                async token =>
-                {
-                    await queue.Note("wire");
-                    await JobTesting.CancelledAsync(token);
-                    token.ThrowIfCancellationRequested();
-                },
-                new StepOptions { MaxAttempts = 1 }
-            );
-        };
-        Worker first = queue.Start();
-        await queue.EnqueueAsync();
-        await Wait.UntilAsync(() => queue.Notes == "wire", "the step runs");
-
-        first.Kill();
-        queue.Start();
-
-        await queue.ExpectAsync(JobState.Dead, "wire", FromHours(1));
-        Assert.That((await queue.RunAsync()).Error, Does.Contain("may or may not"));
-    }
-
-    [Test]
     public async Task The_signal_of_a_dropped_wait_does_not_end_the_next_one()
     {
         await using StepQueue queue = new();
@@ -179,16 +156,17 @@ public sealed class InputTests
     }
 
     [Test]
-    public async Task A_step_whose_input_cannot_be_stored_does_not_run()
+    public async Task An_input_that_is_too_large_to_store_matters_only_for_a_step_with_an_undo()
     {
         await using StepQueue queue = new();
         queue["main"] = async job =>
         {
             await job.StepAsync("a", new byte[2 << 20], (_, _) => queue.Note("a"));
+            await job.StepAsync("b", new byte[2 << 20], (_, _) => queue.Note("b"), (_, _) => queue.Note("undo b"));
         };
         await queue.BeginAsync();
 
-        await queue.ExpectAsync(JobState.Parked, "");
+        await queue.ExpectAsync(JobState.Parked, "a");
     }
 
     [Test]

@@ -159,21 +159,6 @@ public sealed class KeptStepsTests
     }
 
     [Test]
-    public async Task A_job_whose_only_step_was_undone_by_hand_begins_anew()
-    {
-        await using StepQueue queue = new(job =>
-            job.StepAsync("vm", _ => Task.FromResult(new byte[3 << 20]), (_, _) => Task.CompletedTask)
-        );
-        await queue.BeginAsync();
-        await queue.Jobs.CancelAsync(Id);
-        await queue.RunAsync();
-
-        await queue.Jobs.SkipFailedUndoAsync(Id);
-
-        Assert.That((await queue.RunAsync()).IsUndone);
-    }
-
-    [Test]
     public async Task A_step_that_returns_a_task_goes_on_when_it_awaits_it()
     {
         await using StepQueue queue = new(job => job.StepAsync("price", _ => Task.FromResult(Task.FromResult(7))));

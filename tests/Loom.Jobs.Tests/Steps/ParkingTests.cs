@@ -12,7 +12,7 @@ namespace Loom.Jobs.Tests.Steps;
 public sealed class ParkingTests
 {
     [TestCase("returns early", "does not come to it")]
-    [TestCase("renames", "asks for the step 'pay' in its place")]
+    [TestCase("renames", "the step 'pay' in its place. If you have renamed it, restore the name 'charge'")]
     [TestCase("becomes a child", "asks for the child 'charge' in its place")]
     [TestCase("throws", "NullReferenceException")]
     [TestCase("delays", "no call of its job")]
@@ -84,19 +84,6 @@ public sealed class ParkingTests
 
         Assert.That((await queue.RunAsync(FromDays(8))).State, Is.EqualTo(JobState.Waiting));
         Assert.That((await queue.RunAsync(FromDays(1))).State, Is.EqualTo(JobState.Dead));
-    }
-
-    [Test]
-    public async Task A_job_that_a_newer_version_has_run_is_not_continued_by_an_older_one()
-    {
-        await using StepQueue queue = new(job => job.DelayAsync("pause", FromDays(1))) { Version = 10 };
-        await queue.BeginAsync();
-        queue.Version = 9;
-
-        Assert.That((await queue.RunAsync(FromDays(2))).Error, Does.Contain("Deploy version 10"));
-        queue.Version = 10;
-        queue.Start();
-        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
     }
 
     [Test]

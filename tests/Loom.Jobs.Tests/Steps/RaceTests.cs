@@ -6,7 +6,7 @@ using static Loom.Jobs.Tests.Steps.StepQueue;
 
 namespace Loom.Jobs.Tests.Steps;
 
-/// <summary>Goal: a race stops and undoes its losers, loses no signal, and throws a failure or a cancel (J12, J13).</summary>
+/// <summary>Goal: a race stops its losers, undoes only what it interrupts, loses no signal, and throws a failure or a cancel (J12, J13).</summary>
 [OnEachStore]
 [Needs(Need.Memory)]
 public sealed class RaceTests
@@ -119,7 +119,7 @@ public sealed class RaceTests
     }
 
     [Test]
-    public async Task A_loser_is_retried_no_more_and_cleans_up_and_is_undone_before_the_race_returns(
+    public async Task The_open_step_of_a_loser_is_undone_before_its_clean_up_and_what_it_has_finished_stands(
         [Values] bool kills
     )
     {
@@ -136,7 +136,7 @@ public sealed class RaceTests
             async Task PayAsync()
             {
                 await job.CallChildAsync("reserve", 1, Of("child"));
-                job.CommitWithCompletion(_ => queue.Note("paid by A"));
+                job.CommitWithCompletion(_ => queue.Note("reserved"));
                 try
                 {
                     await job.StepAsync(
@@ -155,7 +155,7 @@ public sealed class RaceTests
 
         isDown = false;
 
-        await queue.ExpectAsync(JobState.Done, "reserve, close, undo A, undo reserve, pay by B", FromHours(24));
+        await queue.ExpectAsync(JobState.Done, "reserve, undo A, close, pay by B, reserved", FromHours(24));
     }
 
     [Test]
@@ -186,7 +186,7 @@ public sealed class RaceTests
 
         await queue.Jobs.SignalAsync(Id, new Approval("ann"));
 
-        await queue.ExpectAsync(JobState.Done, "begun, interrupted, close, undo");
+        await queue.ExpectAsync(JobState.Done, "begun, interrupted, undo, close");
 
         async Task PayAsync(CancellationToken token)
         {
@@ -210,8 +210,11 @@ public sealed class RaceTests
                 async () =>
                 {
                     await queue.Step(job, "a");
-                    await queue.Fragile(job, "b", hasUndo: true);
-                    await job.WaitForSignalAsync<Approval>(FromDays(99));
+                    await job.StepAsync(
+                        "b",
+                        _ => throw new IOException("down"),
+                        _ => queue.Broken.Count > 0 ? throw new JobFailedException("no") : queue.Note("undo b")
+                    );
                 },
                 () => job.DelayAsync("limit", FromHours(1))
             );
@@ -219,37 +222,83 @@ public sealed class RaceTests
         };
         await queue.BeginAsync();
 
-        await queue.ExpectAsync(JobState.Dead, "first, a, b", FromHours(1000));
+        await queue.ExpectAsync(JobState.Dead, "first, a", FromHours(1000));
 
         queue.Broken.Clear();
         Assert.That(await (skips ? queue.Jobs.SkipFailedUndoAsync(Id) : queue.Jobs.RetryAsync(Id)));
-        await queue.ExpectAsync(
-            JobState.Done,
-            skips ? "first, a, b, undo a, next" : "first, a, b, undo b, undo a, next"
-        );
+        await queue.ExpectAsync(JobState.Done, skips ? "first, a, next" : "first, a, undo b, next");
     }
 
     [Test]
-    public async Task A_retry_does_not_count_on_a_step_that_a_race_has_undone()
+    public async Task A_payment_that_ends_just_after_the_limit_is_either_seen_or_refunded([Values] bool hasUndo)
     {
         await using StepQueue queue = new();
         queue["main"] = async job =>
         {
+            string? payment = null;
             await job.RaceAsync(
                 "r",
                 async () =>
-                {
-                    await queue.Step(job, "reserve");
-                    await job.WaitForSignalAsync<Approval>(FromDays(99));
-                },
-                () => job.WaitForSignalAsync<Withdrawal>(FromHours(1))
+                    payment = await job.StepAsync("charge", ChargeAsync, hasUndo ? _ => queue.Note("refund") : null!),
+                () => job.WaitForSignalAsync<Withdrawal>(FromDays(1))
             );
-        };
-        await queue.BeginAsync();
+            await queue.Step(job, payment is null ? "sorry" : "ship", hasUndo: false);
 
-        await queue.ExpectAsync(JobState.Dead, "reserve, undo reserve", FromHours(2));
-        await queue.Jobs.RetryAsync(Id);
-        await queue.ExpectAsync(JobState.Waiting, "reserve, undo reserve, reserve");
+            // The replay after this must take the same path.
+            await job.DelayAsync("later", FromHours(1));
+        };
+        queue.Start();
+        await queue.EnqueueAsync();
+        await Wait.UntilAsync(() => queue.Notes == "charge", "the step runs");
+
+        await queue.Jobs.SignalAsync(Id, new Withdrawal("ann"));
+
+        JobInfo done = await queue.ExpectAsync(
+            JobState.Done,
+            hasUndo ? "charge, refund, sorry" : "charge, ship",
+            FromHours(1)
+        );
+        Assert.That(done.IsHalfDone, Is.False);
+
+        async Task<string> ChargeAsync(CancellationToken token)
+        {
+            await queue.Note("charge");
+            await JobTesting.CancelledAsync(token);
+            return "payment-1";
+        }
+    }
+
+    [Test]
+    public async Task What_an_endless_loop_has_booked_stands_until_the_job_is_undone([Values] bool cancels)
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            await job.RaceAsync("r", BookAsync, () => job.DelayAsync("end", FromHours(36)));
+            await queue.Step(job, "invoice", hasUndo: false);
+            await job.DelayAsync("later", FromDays(1));
+
+            async Task BookAsync()
+            {
+                for (int day = 1; ; day++)
+                {
+                    await queue.Step(job, $"book {day}");
+                    await job.DelayAsync($"day {day}", FromDays(1));
+                }
+            }
+        };
+        await queue.BeginAsync(advance: FromHours(37));
+
+        if (cancels)
+        {
+            await queue.Jobs.CancelAsync(Id);
+        }
+
+        await queue.ExpectAsync(
+            cancels ? JobState.Cancelled : JobState.Done,
+            "book 1, book 2, invoice" + (cancels ? ", undo book 2, undo book 1" : ""),
+            FromHours(23.5)
+        );
     }
 
     [Test]

@@ -81,7 +81,7 @@ public sealed class RandomHandlerTests
         {
             for (int round = 0; round < 200; round++)
             {
-                await queue.Test.RunJobsAsync(FromSeconds(10));
+                await queue.Test.RunJobsAsync(FromSeconds(30));
                 await cancelled;
                 if (await queue.Jobs.GetAsync(StepQueue.Id) is { Info.EndedAt: not null } ended)
                 {
@@ -97,7 +97,11 @@ public sealed class RandomHandlerTests
                     try
                     {
                         // Each is sent once. So a job that has lost one never ends.
-                        await queue.Jobs.SignalAsync(signal.Job, new Approval("a signal"));
+                        await queue.Jobs.SignalAsync(
+                            signal.Job,
+                            new Approval("a signal"),
+                            new SignalOptions { Key = signal.Name }
+                        );
                         sent.Add(signal.Name);
                     }
                     catch (LoomException refusal) when (refusal.Code == LoomErrorCode.SignalRefused) { }
@@ -196,11 +200,11 @@ public sealed class RandomHandlerTests
                     await job.DelayAsync(part.Name, FromSeconds(15));
                     return "";
                 case "signal":
-                    return (await job.WaitForSignalAsync<Approval>(FromDays(1))).By;
+                    return (await job.WaitForSignalAsync<Approval>(FromDays(1), part.Name)).By;
                 case "timeout":
                     try
                     {
-                        return (await job.WaitForSignalAsync<Withdrawal>(FromSeconds(15))).By;
+                        return (await job.WaitForSignalAsync<Withdrawal>(FromSeconds(15), part.Name)).By;
                     }
                     catch (StepFailedException)
                     {

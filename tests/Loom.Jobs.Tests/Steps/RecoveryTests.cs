@@ -68,7 +68,7 @@ public sealed class RecoveryTests
     }
 
     [Test]
-    public async Task A_job_that_was_terminated_in_its_undo_begins_anew()
+    public async Task A_job_that_was_terminated_in_its_undo_cannot_go_on()
     {
         await using StepQueue queue = new();
         queue.Broken.Add("undo a");
@@ -83,10 +83,15 @@ public sealed class RecoveryTests
         await queue.RunAsync();
         await queue.Jobs.TerminateAsync(Id, undo: false);
 
-        await queue.Jobs.RetryAsync(Id);
-        await queue.RunAsync();
+        Assert.That(
+            await Assert.CatchAsync<LoomException>(() => queue.Jobs.RetryAsync(Id)),
+            Has.Message.Contains("by force")
+        );
 
-        Assert.That(queue.Notes, Is.EqualTo("a, b, undo b, a, b"));
+        // The caller's declaration is wrong, and the worker sees that.
+        await queue.Jobs.RetryAfterCleanUpAsync(Id);
+        JobInfo dead = await queue.ExpectAsync(JobState.Dead, "a, b, undo b", FromDays(2));
+        Assert.That((dead.IsUndone, dead.IsHalfDone), Is.EqualTo((true, true)));
     }
 
     [Test]
@@ -165,22 +170,6 @@ public sealed class RecoveryTests
         queue.Start();
 
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Cancelled, "a, undo a")));
-    }
-
-    [Test]
-    public async Task An_older_version_leaves_a_job_whose_timeout_a_newer_one_has_raised()
-    {
-        await using StepQueue queue = new();
-        queue["main"] = job => job.WaitForSignalAsync<Approval>(FromDays(queue.Version == 1 ? 1 : 10));
-        await queue.BeginAsync();
-        queue.Version = 2;
-        await queue.Jobs.RetryAsync(Id);
-        await queue.RunAsync(FromDays(2));
-
-        queue.Version = 1;
-        await queue.Jobs.SignalAsync(Id, new Approval("ann"));
-
-        Assert.That((await queue.RunAsync()).Error, Does.Contain("Deploy version 2"));
     }
 
     [Test]

@@ -23,16 +23,17 @@ public sealed class SignalTests
                 await job.StepAsync($"count/{i}", _ => queue.Note($"{purchase.Amount}"));
             }
         };
+        SignalOptions second = new() { DeduplicationId = "second" };
         await queue.EnqueueAsync();
         await queue.Jobs.SignalAsync(Id, new Purchase(500));
-        await queue.Jobs.SignalAsync(Id, new Purchase(500), "second");
+        await queue.Jobs.SignalAsync(Id, new Purchase(500), second);
         queue.Start();
         await queue.RunAsync();
-        await queue.Jobs.SignalAsync(Id, new Purchase(500), "second");
+        await queue.Jobs.SignalAsync(Id, new Purchase(500), second);
         await queue.Jobs.SignalAsync(Id, new Purchase(7));
 
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "500, 500, 7")));
-        await queue.Jobs.SignalAsync(Id, new Purchase(500), "second");
+        await queue.Jobs.SignalAsync(Id, new Purchase(500), second);
         await RefusedAsync(() => queue.Jobs.SignalAsync(Id, new Purchase(1)), "has ended");
         await RefusedAsync(() => queue.Jobs.SignalAsync("other", new Purchase(1)), "no such job");
     }
@@ -52,15 +53,73 @@ public sealed class SignalTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
-    public async Task A_signal_that_cannot_be_read_is_named_and_leaves_the_timeout_in_force()
+    public async Task An_unreadable_signal_parks_its_job_past_the_timeout_until_it_is_dropped([Values] bool hasHandler)
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+        {
+            Approval? approval = null;
+            if (hasHandler)
+            {
+                job.OnSignal<Approval>(signal => approval = signal);
+                _ = await job.WaitUntilAsync("approval", () => approval is not null, FromHours(1));
+            }
+            else
+            {
+                approval = await job.WaitForSignalAsync<Approval>(FromHours(1));
+            }
+
+            await job.StepAsync("ship", _ => queue.Note(approval?.By ?? "nobody"));
+        };
+        await queue.BeginAsync();
+        await queue.Jobs.SignalJsonAsync(Id, "approve", """{"by":"ann"}"""u8.ToArray(), null, default);
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Parked));
+        await queue.Jobs.SignalAsync(Id, new Approval("bob"));
+
+        JobInfo parked = await queue.RunAsync(FromHours(2));
+        Assert.That(parked.State, Is.EqualTo(JobState.Parked));
+        Assert.That(parked.Error, Does.Contain("DropSignalAsync").And.Contain("cannot be read whole as Approval"));
+        string name = parked.Error!.Split('\'')[1];
+        Assert.That(await queue.Jobs.DropSignalAsync(Id, name[1..]), Is.False);
+        Assert.That(await queue.Jobs.DropSignalAsync(Id, name), Is.True);
+
+        Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "bob")));
+        Assert.That(await queue.Jobs.DropSignalAsync(Id, name), Is.False);
+    }
+
+    [Test]
+    public async Task A_signal_that_an_earlier_start_has_taken_can_be_dropped_too()
+    {
+        await using StepQueue queue = new(async job =>
+        {
+            await job.WaitForSignalAsync<LimitedApproval>(FromHours(1));
+            throw new JobFailedException("no stock");
+        });
+        await queue.BeginAsync();
+        await queue.Jobs.SignalAsync(Id, new LimitedApproval("ann", 5));
+        await queue.RunAsync();
+        queue["main"] = job => job.WaitForSignalAsync<Approval>(FromHours(1));
+        await queue.Jobs.RestartAsync(Id);
+        string name = (await queue.RunAsync()).Error!.Split('\'')[1];
+        await queue.Jobs.SignalAsync(Id, new Approval("bob"));
+
+        Assert.That(await queue.Jobs.DropSignalAsync(Id, name), Is.True);
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public async Task A_version_that_can_read_a_signal_gets_it_even_after_the_timeout()
     {
         await using StepQueue queue = new(job => job.WaitForSignalAsync<Approval>(FromHours(1)));
         await queue.BeginAsync();
-        await queue.Jobs.SignalJsonAsync(Id, "approve", """{"By":"ann","Limit":5}"""u8.ToArray(), null, default);
+        await queue.Jobs.SignalAsync(Id, new LimitedApproval("ann", 5));
+        Assert.That((await queue.RunAsync(FromHours(2))).State, Is.EqualTo(JobState.Parked));
 
-        Assert.That((await queue.RunAsync()).Error, Does.Contain("Limit"));
-        Assert.That((await queue.RunAsync(FromHours(1))).State, Is.EqualTo(JobState.Dead));
+        queue["main"] = job => job.WaitForSignalAsync<LimitedApproval>(FromHours(1));
+        queue.Start();
+
+        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
     }
 
     [Test]
@@ -201,4 +260,7 @@ public sealed class SignalTests
         Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.SignalRefused));
         Assert.That(refusal.Message, Does.Contain(why));
     }
+
+    [JobKind("approve")]
+    private sealed record LimitedApproval(string By, int Limit);
 }

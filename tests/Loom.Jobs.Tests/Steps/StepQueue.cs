@@ -141,9 +141,11 @@ internal sealed class StepQueue : IAsyncDisposable
     public async Task<JobDetails> EndAsync(string id = Id) =>
         (await Jobs.WaitForCompletionAsync(id).WaitAsync(Wait.Timeout))!;
 
+    public Task StopWorkersAsync() => Task.WhenAll(workers.Select(worker => worker.StopAsync()));
+
     public async ValueTask DisposeAsync()
     {
-        await Task.WhenAll(workers.Select(worker => worker.StopAsync()));
+        await StopWorkersAsync();
         await Test.DisposeAsync();
     }
 

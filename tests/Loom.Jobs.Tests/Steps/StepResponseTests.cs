@@ -67,7 +67,7 @@ public sealed class StepResponseTests
         using CancellationTokenSource stop = new();
         Task worker = jobs.RunWorkerAsync(
             (job, _) => job.RunWorkflowAsync(HandleAsync),
-            new() { LeaseTimeToLive = TimeSpan.FromHours(1) },
+            new() { SilenceTimeout = TimeSpan.FromHours(1) },
             stop.Token
         );
         JobInfo end = (await jobs.WaitForCompletionAsync(Id).WaitAsync(Wait.Timeout))!.Info;

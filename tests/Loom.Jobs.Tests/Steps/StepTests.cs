@@ -149,7 +149,12 @@ public sealed class StepTests
                 await job.StepAsync(
                     "hangs",
                     ct => Task.WhenAll(queue.Note("hangs"), Task.Delay(Timeout.Infinite, ct)),
-                    options: new() { MaxAttempts = 1, Timeout = FromSeconds(2) }
+                    options: new()
+                    {
+                        MaxAttempts = 1,
+                        Timeout = FromSeconds(2),
+                        MayStayUnfinished = true,
+                    }
                 );
             }
             catch (StepFailedException failure) when (failure.Message.Contains("time limit", StringComparison.Ordinal))
@@ -220,7 +225,7 @@ public sealed class StepTests
 
         await (way == "stop" ? first.StopAsync() : Task.CompletedTask);
         queue.Start();
-        await queue.RunAsync(FromSeconds(10));
+        await queue.RunAsync(FromSeconds(30));
         resumed.SetResult();
         await first.Process.ResumeAsync();
         await first.StopAsync();

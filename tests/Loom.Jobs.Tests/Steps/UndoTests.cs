@@ -53,35 +53,6 @@ public sealed class UndoTests
     }
 
     [Test]
-    public async Task A_retry_after_the_refund_charges_again_before_it_ships()
-    {
-        await using StepQueue queue = new();
-        bool isBroken = true;
-        List<string> keys = [];
-        queue["main"] = async job =>
-        {
-            await job.StepAsync(
-                "charge",
-                _ =>
-                {
-                    keys.Add(job.IdempotencyKey);
-                    return queue.Note("charge");
-                },
-                undo: _ => queue.Note("refund")
-            );
-            await (isBroken ? queue.Fail(job, "ship") : queue.Step(job, "ship"));
-        };
-        await queue.BeginAsync();
-
-        isBroken = false;
-        await queue.Jobs.RetryAsync(Id);
-
-        Assert.That((await queue.RunAsync()).State, Is.EqualTo(JobState.Done));
-        Assert.That(queue.Notes, Is.EqualTo("charge, ship, refund, charge, ship"));
-        Assert.That(keys, Is.Unique, "the other system must not take the second charge for the first");
-    }
-
-    [Test]
     public async Task A_retry_of_a_job_that_had_nothing_to_undo_goes_on_with_the_step_that_failed()
     {
         await using StepQueue queue = new();
@@ -100,34 +71,6 @@ public sealed class UndoTests
         await queue.Jobs.RetryAsync(Id);
 
         Assert.That(((await queue.RunAsync()).State, queue.Notes), Is.EqualTo((JobState.Done, "a, b, b")));
-    }
-
-    [Test]
-    public async Task A_retry_begins_anew_after_a_failure_on_which_the_workflow_has_acted()
-    {
-        await using StepQueue queue = new();
-        queue["main"] = async job =>
-        {
-            await queue.Step(job, "reserve the goods", hasUndo: false);
-            try
-            {
-                await job.WaitForSignalAsync<Purchase>(FromDays(1));
-                await queue.Step(job, "ship");
-            }
-            catch (StepFailedException)
-            {
-                await queue.Step(job, "release the goods", hasUndo: false);
-                throw;
-            }
-        };
-        await queue.BeginAsync(advance: FromDays(1));
-
-        await queue.Jobs.RetryAsync(Id);
-
-        Assert.That(
-            ((await queue.RunAsync()).State, queue.Notes),
-            Is.EqualTo((JobState.Waiting, "reserve the goods, release the goods, reserve the goods"))
-        );
     }
 
     [Test]
@@ -214,7 +157,7 @@ public sealed class UndoTests
             ((await queue.RunAsync(FromDays(2))).State, queue.Notes),
             Is.EqualTo((JobState.Done, "payload, second"))
         );
-        await queue.Test.RunJobsAsync(FromHours(2));
+        await queue.Test.RunJobsAsync(FromDays(8));
         Assert.That(queue.Keys, Is.Empty);
     }
 }

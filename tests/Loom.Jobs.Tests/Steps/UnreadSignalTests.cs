@@ -163,7 +163,15 @@ public sealed class UnreadSignalTests
     }
 
     private static Task SendAsync(StepQueue queue, int amount, string? signalId = null) =>
-        queue.Jobs.SignalOrEnqueueAsync("payload", Of("main") with { Id = Id }, new Purchase(amount), signalId);
+        queue.Jobs.SignalOrEnqueueAsync(
+            "payload",
+            Of("main") with
+            {
+                Id = Id,
+            },
+            new Purchase(amount),
+            new() { DeduplicationId = signalId }
+        );
 
     private static async Task ReadAsync(StepQueue queue, WorkflowContext job, TimeSpan? timeout = null) =>
         await queue.Fragile(job, $"{(await job.WaitForSignalAsync<Purchase>(timeout ?? InfiniteTimeSpan)).Amount}");

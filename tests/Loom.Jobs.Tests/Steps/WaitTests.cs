@@ -26,7 +26,7 @@ public sealed class WaitTests
 
         Assert.That((done.State, done.Attempts, done.EndedAt), Is.EqualTo((JobState.Done, 1, waiting.DueAt)));
         Assert.That((await queue.Test.Store.GetInfoAsync()).Revision.Number, Is.LessThan(30));
-        await queue.Test.RunJobsAsync(FromHours(2));
+        await queue.Test.RunJobsAsync(FromDays(8));
         Assert.That(queue.Keys, Is.Empty);
     }
 

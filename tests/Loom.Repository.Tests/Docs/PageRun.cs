@@ -82,30 +82,49 @@ internal sealed class PageRun : IDisposable
             new LoomOptions { Name = "default", DataDirectory = Path.Combine(root, "work", "loom-data") }
         );
         JobQueue jobs = new(store, "exports");
-        await jobs.EnqueueAsync(
-            "orders",
-            new()
-            {
-                Id = "undo-9",
-                Kind = "Export",
-                MaxAttempts = 1,
-            }
-        );
+        JobOptions once = new() { Kind = "Export", MaxAttempts = 1 };
+        await jobs.EnqueueManyAsync(["undo-9", "undone-4", "wire-5", "review-2"], id => once with { Id = id });
+        await jobs.SignalAsync("review-2", new MisspeltApproval("ann"));
         using CancellationTokenSource stop = new();
+        TaskCompletionSource wiring = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Task working = jobs.RunWorkerAsync(
-            (claim, _) =>
-                claim.RunWorkflowAsync(async job =>
-                {
-                    await job.StepAsync("upload", _ => Task.CompletedTask, undo: _ => throw new IOException("locked"));
-                    throw new JobFailedException("refused");
-                }),
+            (claim, token) => claim.Id == "wire-5" ? WireAsync(token) : claim.RunWorkflowAsync(UploadAsync),
+            new JobWorkerOptions { DrainTimeout = TimeSpan.Zero },
             stop.Token
         );
-        await jobs.WaitForCompletionAsync("undo-9");
+        await Task.WhenAll(jobs.WaitForCompletionAsync("undo-9"), jobs.WaitForCompletionAsync("undone-4"), wiring.Task);
+        using CancellationTokenSource limit = new(Timeout);
+        while ((await jobs.GetAsync("review-2"))!.Info.State != JobState.Parked)
+        {
+            await Task.Delay(10, limit.Token);
+        }
+
         await stop.CancelAsync();
         await working;
         await jobs.EnqueueAsync("orders"u8.ToArray(), new() { Id = "stuck-3", Kind = "Export" });
         await jobs.EnqueueAsync("orders"u8.ToArray(), new() { Id = "request-7", Kind = "Export" });
+        await jobs.ScheduleAsync("nightly", "30 2 * * *", "all"u8.ToArray(), new() { Kind = "Export" });
+
+        Task WireAsync(CancellationToken token)
+        {
+            wiring.SetResult();
+            return Task.Delay(Timeout, token);
+        }
+
+        static async Task UploadAsync(WorkflowContext job)
+        {
+            if (job.Id == "review-2")
+            {
+                await job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(1));
+            }
+
+            await job.StepAsync(
+                "upload",
+                _ => Task.CompletedTask,
+                undo: _ => job.Id == "undo-9" ? throw new IOException("locked") : Task.CompletedTask
+            );
+            throw new JobFailedException("refused");
+        }
     }
 
     /// <summary>Only the library makes indexes. The node then starts from this directory.</summary>
@@ -210,4 +229,10 @@ internal sealed class PageRun : IDisposable
 
     private string Read(string name) =>
         File.Exists(Path.Combine(root, name)) ? File.ReadAllText(Path.Combine(root, name)) : "";
+
+    [JobKind("approve")]
+    private sealed record Approval(string By);
+
+    [JobKind("approve")]
+    private sealed record MisspeltApproval(string Bye);
 }

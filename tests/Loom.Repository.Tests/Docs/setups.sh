@@ -165,6 +165,11 @@ enter() {
         if [ -d $folder ]; then mkdir -p "$_root$folder" && mount --bind "$_root$folder" $folder; fi
     done
 
+    # .NET keeps its named mutexes here, whatever TMPDIR says, and the SDK takes one at its first run in a new home. Such a
+    # mutex knows its owner by the id of a thread, and each page has the same ids. So pages must not share the folder.
+    mkdir -p /tmp/.dotnet "$_root/mutexes"
+    mount --bind "$_root/mutexes" /tmp/.dotnet
+
     # A busy machine may need longer than the 2 s and 5 s that etcdctl waits.
     export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
     cd work

@@ -32,7 +32,7 @@ public sealed class HostedFollowingTests
         (isObserver ? builder.Services.AddLoom(site.Configure) : builder.Services.AddLoomClient(site.Configure))
             .AddConfiguration(builder.Configuration, "config/")
             .AddLeaderService<Leading>("boss", options => options.TimeToLive = TimeSpan.FromHours(1))
-            .AddJobHandler<Working>("work", options => options.LeaseTimeToLive = TimeSpan.FromHours(1));
+            .AddJobHandler<Working>("work", options => options.SilenceTimeout = TimeSpan.FromHours(1));
         using IHost host = builder.Build();
         await host.StartAsync();
         await new JobQueue(other, "work").EnqueueAsync(new Work("long"));

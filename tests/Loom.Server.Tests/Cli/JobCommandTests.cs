@@ -162,6 +162,100 @@ internal sealed class JobCommandTests
     }
 
     [Test]
+    public async Task The_advice_for_a_refused_retry_works_and_a_restart_first_shows_what_it_repeats(
+        [Values] bool restarts
+    )
+    {
+        JobQueue shop = new(node.Store, "shop");
+        await shop.EnqueueAsync("", new() { Id = "o", Kind = "Order" });
+        int charges = 0;
+        bool ships = false;
+        await using RunningWorker worker = new(shop, (job, _) => job.RunWorkflowAsync(OrderAsync));
+        await RunningWorker.UntilAsync(shop, "o", job => job.State == JobState.Dead);
+        Volatile.Write(ref ships, true);
+
+        CommandRun all = await RunAsync("retry", "shop", "--state", "dead");
+        Assert.That((all.Output, all.Error.Contains("loom jobs show shop o")), Is.EqualTo(("0\n", true)), all.Error);
+        CommandRun refused = await RunAsync("retry", "shop", "o");
+        Assert.That(refused.Code, Is.EqualTo(4));
+        Assert.That(
+            refused.Error,
+            Does.Contain("the step 'alarm'")
+                .And.Contain("loom jobs retry shop o --after-clean-up")
+                .And.Contain("loom jobs restart shop o")
+        );
+        CommandRun shown = await RunAsync("restart", "shop", "o");
+        Assert.That(
+            shown.Error,
+            Does.Contain("nothing was changed").And.Contain("twice: 'charge', 'alarm'.").And.Contain("--yes")
+        );
+
+        CommandRun advised = await (
+            restarts ? RunAsync("restart", "shop", "o", "--yes") : RunAsync("retry", "shop", "o", "--after-clean-up")
+        );
+
+        Assert.That(advised.Code, Is.Zero, advised.Error);
+        await RunningWorker.UntilAsync(shop, "o", job => job.State == JobState.Done);
+        Assert.That(charges, Is.EqualTo(restarts ? 2 : 1));
+
+        async Task OrderAsync(WorkflowContext job)
+        {
+            await job.StepAsync("charge", _ => Task.FromResult(Interlocked.Increment(ref charges)));
+            try
+            {
+                await job.StepAsync("ship", _ =>
+                    Volatile.Read(ref ships) ? Task.CompletedTask : throw new JobFailedException("no van")
+                );
+            }
+            catch (StepFailedException)
+            {
+                await job.CleanUpAsync("tell", () => job.StepAsync("alarm", _ => Task.CompletedTask));
+                throw;
+            }
+        }
+    }
+
+    [Test]
+    public async Task A_job_with_an_unknown_outcome_is_confirmed_and_the_report_of_another_is_cleared()
+    {
+        JobQueue wires = new(node.Store, "wires");
+        await wires.EnqueueManyAsync(["paid", "unwanted"], id => new()
+            {
+                Id = id,
+                Kind = "Wire",
+                MaxAttempts = 1,
+            });
+        int runs = 0;
+        await using (new RunningWorker(wires, WireAsync, new() { DrainTimeout = TimeSpan.Zero }))
+        {
+            await Wait.UntilAsync(() => Volatile.Read(ref runs) == 2, "both jobs run");
+        }
+
+        Assert.That(
+            (await RunAsync("show", "wires", "paid")).Output,
+            Does.Contain("a person: confirm, retry or cancel it")
+        );
+        Assert.That((await RunAsync("confirm", "wires", "paid", "--result", "no json")).Error, Does.Contain("no JSON"));
+        Assert.That((await RunAsync("confirm", "wires", "paid", "--result", "7")).Code, Is.Zero);
+        await RunAsync("cancel", "wires", "unwanted");
+        await using RunningWorker worker = new(wires, WireAsync);
+
+        Assert.That(((await wires.WaitForCompletionAsync("paid"))!.GetResult<int>(), runs), Is.EqualTo((7, 2)));
+        Assert.That(
+            (await RunAsync("list", "wires", "--half-done")).Output,
+            Does.StartWith("wires\tunwanted\tcancelled")
+        );
+        Assert.That((await RunAsync("skip-undo", "wires", "unwanted")).Code, Is.Zero);
+        Assert.That((await RunAsync("list", "wires", "--half-done")).Output, Is.Empty);
+
+        Task WireAsync(JobContext job, CancellationToken token)
+        {
+            Interlocked.Increment(ref runs);
+            return Task.Delay(Timeout.Infinite, token);
+        }
+    }
+
+    [Test]
     [Category(Tier.Slow)]
     public async Task A_timeline_shows_steps_a_child_a_signal_and_an_undo_that_has_failed()
     {
@@ -184,7 +278,7 @@ internal sealed class JobCommandTests
                 undo: _ => Volatile.Read(ref refunds) ? Task.CompletedTask : throw new IOException("no bank")
             );
             await job.CallChildAsync("pack", "", new() { Kind = "Pack" });
-            throw new JobFailedException((await job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(3))).Answer);
+            throw new JobFailedException((await job.WaitForSignalAsync<Approval>(TimeSpan.FromDays(3), "ann")).Answer);
         }
 
         await using RunningWorker worker = new(shop, async (job, _) =>
@@ -197,12 +291,12 @@ internal sealed class JobCommandTests
 
             await job.RunWorkflowAsync(OrderAsync);
         });
-        await RunningWorker.UntilAsync(shop, "o", job => job.WaitDescription == "signal 'approve#1'");
+        await RunningWorker.UntilAsync(shop, "o", job => job.WaitDescription == "signal 'approve/ann#1'");
         Assert.That(
             (await RunAsync("show", "shop", "o")).Output,
-            Does.Contain("waits for\tsignal 'approve#1'\n")
+            Does.Contain("waits for\tsignal 'approve/ann#1'\n")
                 .And.Match(
-                    @"\nstep\t\S+Z pay: done, [\d.]+ s\nchild\t\S+Z pack: done, [\d.]+ s, queue shop\nsignal\t\S+Z approve#1: waiting, due \S+Z\n$"
+                    @"\nstep\t\S+Z pay: done, [\d.]+ s\nchild\t\S+Z pack: done, [\d.]+ s, queue shop\nsignal\t\S+Z approve/ann#1: waiting, due \S+Z\n$"
                 )
         );
         Assert.That(
@@ -212,11 +306,31 @@ internal sealed class JobCommandTests
         Assert.That((await RunAsync("status", "--workers")).Output, Does.Match(@"^shop\tw1\t\S+:\d+\t.*\tall\n$"));
 
         Assert.That(
-            await RunAsync("signal", "shop", "o", "approve", """{"Answer":"no"}""", "--signal-id", "first"),
+            await RunAsync(
+                "signal",
+                "shop",
+                "o",
+                "approve",
+                """{"Answer":"no"}""",
+                "--signal-key",
+                "ann",
+                "--deduplication-id",
+                "first"
+            ),
             Is.EqualTo(new CommandRun(0, "OK\n", ""))
         );
         await RunningWorker.UntilAsync(shop, "o", job => job.State == JobState.Dead);
-        CommandRun repeated = await RunAsync("signal", "shop", "o", "approve", "{}", "--signal-id", "first");
+        CommandRun repeated = await RunAsync(
+            "signal",
+            "shop",
+            "o",
+            "approve",
+            "{}",
+            "--signal-key",
+            "ann",
+            "--deduplication-id",
+            "first"
+        );
         Assert.That(repeated, Is.EqualTo(new CommandRun(0, "OK\n", "")));
         CommandRun late = await RunAsync("signal", "shop", "o", "approve", "{}");
         Assert.That((late.Code, late.Error.Contains("LOOM1096")), Is.EqualTo((4, true)), late.Error);
@@ -229,9 +343,33 @@ internal sealed class JobCommandTests
         Volatile.Write(ref refunds, true);
         await RunAsync("retry", "shop", "o");
         await RunningWorker.UntilAsync(shop, "o", job => job.IsUndone);
-        Assert.That((await RunAsync("show", "shop", "o")).Output, Does.Contain("undo\tdone; a retry begins anew\n"));
+        Assert.That(
+            (await RunAsync("show", "shop", "o")).Output,
+            Does.Contain("undo\tdone\nretry\trefused. The undo of its step 'pay' has run.\n")
+        );
         using JsonDocument shown = JsonDocument.Parse((await RunAsync("show", "shop", "o", "-o", "json")).Output);
         Assert.That(shown.RootElement.GetProperty("steps")[0].GetProperty("undo").GetString(), Is.EqualTo("done"));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task An_unreadable_signal_is_dropped_as_the_error_of_its_job_says()
+    {
+        JobQueue shop = new(node.Store, "shop");
+        await shop.EnqueueAsync("", new() { Id = "o", Kind = "Order" });
+        static Task OrderAsync(WorkflowContext job) => job.WaitForSignalAsync<Release>(TimeSpan.FromDays(1));
+        await using RunningWorker worker = new(shop, (job, _) => job.RunWorkflowAsync(OrderAsync));
+        await RunAsync("signal", "shop", "o", "release", """{"by":"ann"}""");
+        await RunningWorker.UntilAsync(shop, "o", job => job.State == JobState.Parked);
+        string shown = (await RunAsync("show", "shop", "o")).Output;
+        Assert.That(shown, Does.Contain("loom jobs drop-signal"));
+        string name = shown.Split("the signal named '")[1].Split('\'')[0];
+
+        await RunAsync("signal", "shop", "o", "release", """{"By":"ann"}""");
+        Assert.That((await RunAsync("drop-signal", "shop", "o", "other")).Code, Is.EqualTo(4));
+        Assert.That(await RunAsync("drop-signal", "shop", "o", name), Is.EqualTo(new CommandRun(0, "OK\n", "")));
+
+        await RunningWorker.UntilAsync(shop, "o", job => job.State == JobState.Done);
     }
 
     [Test]
@@ -283,6 +421,22 @@ internal sealed class JobCommandTests
         );
     }
 
+    [Test]
+    public async Task A_trigger_prints_the_id_of_its_job_or_names_the_job_for_which_it_skips()
+    {
+        JobQueue reports = new(node.Store, "reports");
+        await reports.ScheduleAsync("year", "@yearly", "", new() { Kind = "Sum", SkipIfRunning = true });
+
+        CommandRun first = await RunAsync("trigger", "reports", "year");
+        CommandRun second = await RunAsync("trigger", "reports", "year");
+
+        JobInfo job = await reports.ListAsync().SingleAsync();
+        Assert.That(first, Is.EqualTo(new CommandRun(0, job.Id + "\n", "")));
+        Assert.That(second.Code, Is.EqualTo(4));
+        Assert.That(second.Error, Does.Contain(job.Id));
+    }
+
+    [TestCase("trigger q none", 3, "has no schedule")]
     [TestCase("show q none", 3, "has no job none")]
     [TestCase("cancel q none", 3, "has no job none")]
     [TestCase("terminate q none", 3, "has no job none")]
@@ -299,6 +453,7 @@ internal sealed class JobCommandTests
     [TestCase("retry q --kind Send", 2, "needs --state")]
     [TestCase("signal q none approve 1", 3, "has no job none")]
     [TestCase("signal q open approve yes", 2, "is no JSON")]
+    [TestCase("signal q open a 1 --signal-key :b", 2, "not a signal's key")]
     [TestCase("signal q open a/:b 1", 2, "not a signal's kind")]
     [TestCase("pause q --schedule none", 3, "has no schedule")]
     [TestCase("purge q", 2, "--state")]
@@ -320,4 +475,7 @@ internal sealed class JobCommandTests
 
     [JobKind("approve")]
     private sealed record Approval(string Answer);
+
+    [JobKind("release")]
+    private sealed record Release(string By);
 }

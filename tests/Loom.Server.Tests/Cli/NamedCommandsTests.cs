@@ -41,6 +41,23 @@ internal sealed partial class NamedCommandsTests
             Is.Empty
         );
 
+    [Test]
+    public void No_option_of_a_command_hides_one_that_all_commands_have()
+    {
+        Assert.That(Hiding(Root, []), Is.Empty);
+
+        static IEnumerable<string> Hiding(Command command, string[] inherited)
+        {
+            string[] passed = [.. inherited, .. command.Options.Where(one => one.Recursive).Select(one => one.Name)];
+            IEnumerable<string> names = command.Options.Select(one => one.Name).Concat(inherited);
+            return names
+                .CountBy(name => name)
+                .Where(name => name.Value > 1)
+                .Select(name => $"{command.Name} {name.Key}")
+                .Concat(command.Subcommands.SelectMany(below => Hiding(below, passed)));
+        }
+    }
+
     [TestCase("run: loom transfer-leadership NAME")]
     [TestCase("take one with: loom backup FILE")]
     [TestCase("run: loom backup sve FILE")]

@@ -96,7 +96,7 @@ internal sealed class JobSightTests
                 """loom_queue_jobs{queue="mail",state="done"} 2""",
                 """loom_queue_jobs{queue="mail",state="dead"} 2""",
                 """loom_queue_jobs{queue="mail",state="cancelled"} 1""",
-                """loom_queue_stalled_seconds{queue="mail"} 0""",
+                """loom_queue_oldest_due_seconds{queue="mail"} 0""",
             ]
         );
         await mail.PauseAsync();
@@ -113,7 +113,7 @@ internal sealed class JobSightTests
             new TenHoursAgo()
         );
         await earlier.EnqueueAsync("", new() { Kind = "Send", Delay = TimeSpan.FromHours(8) });
-        await DoctorRun.UntilAsync(run => run.Names("jobs-not-taken", "jobs-without-worker"), "--endpoints", url);
+        await DoctorRun.UntilAsync(run => run.Names("jobs-overdue", "jobs-without-worker"), "--endpoints", url);
 
         await RunUntilAsync(
             new JobQueue(store, "mail"),
@@ -121,7 +121,7 @@ internal sealed class JobSightTests
             [
                 """loom_job_wait_seconds_bucket{queue="mail",kind="Send",le="3600"} 0""",
                 """loom_job_wait_seconds_bucket{queue="mail",kind="Send",le="21600"} 1""",
-                """loom_queue_stalled_seconds{queue="mail"} 0""",
+                """loom_queue_oldest_due_seconds{queue="mail"} 0""",
             ]
         );
     }
@@ -194,7 +194,7 @@ internal sealed class JobSightTests
         using CancellationTokenSource stop = new();
         JobWorkerOptions options = new()
         {
-            LeaseTimeToLive = TimeSpan.FromHours(1),
+            SilenceTimeout = TimeSpan.FromHours(1),
             RetryPolicy = (_, _) => TimeSpan.FromDays(1),
         };
         Task worker = queue.RunWorkerAsync(handler, options, stop.Token);

@@ -15,8 +15,8 @@ internal sealed class RulesTests
     [
         ("healthy", _ => { }, ""),
         ("dead jobs", p => p.Cluster.Queues = [new() { Dead = 1 }], "Warning jobs-dead"),
-        ("jobs that are due", p => p.Cluster.Queues = [new() { Cancelled = 1, StalledSeconds = 299 }], ""),
-        ("no worker", p => p.Cluster.Queues = [new() { StalledSeconds = 300 }], "Warning jobs-not-taken"),
+        ("jobs that are due", p => p.Cluster.Queues = [new() { Cancelled = 1, OldestDueSeconds = 299 }], ""),
+        ("no worker", p => p.Cluster.Queues = [new() { OldestDueSeconds = 300 }], "Warning jobs-overdue"),
         ("parked jobs", p => p.Cluster.Queues = [new() { Parked = 1 }], "Warning jobs-parked"),
         ("failed undo", p => p.Cluster.Queues = [new() { AwaitingUndo = 1 }], "Warning jobs-await-undo"),
         ("misspelled queue", p => p.Cluster.Queues = [new() { WithoutWorker = 1 }], "Warning jobs-without-worker"),

@@ -65,6 +65,7 @@ internal sealed class SubtreeStampsTests
                 long from = upTo + 1 - UpTo(random, (int)upTo);
                 CheckChanges(low, high, Math.Max(compacted, from), upTo);
                 CheckCondition(low, high, upTo);
+                CheckRecent(low, high, from, upTo);
             }
         }
 
@@ -117,6 +118,75 @@ internal sealed class SubtreeStampsTests
             WorkMeter meter = new();
             Assert.That(replicas[0].HasKeyNewerThan(RangeOf(1, KeyCount - 1), newestSeen, at, meter), Is.False);
             return meter.Used;
+        }
+    }
+
+    [Test]
+    public void A_query_for_the_newest_keys_passes_only_their_leaves_and_agrees_with_a_whole_sort()
+    {
+        const int Limit = 20;
+        int[] keys = [.. Enumerable.Range(0, KeyCount)];
+        new Random(1).Shuffle(keys);
+        using MemoryRecordStore records = new();
+        foreach (int[] some in keys.Chunk(3))
+        {
+            revision++;
+            foreach ((int sub, int key) in some.Index())
+            {
+                replicas[0].Put(Keys[key], new(revision, sub), revision, 1, new RecordMark(0, 10, false));
+            }
+        }
+
+        replicas[0].Publish();
+        ReadView view = new(replicas[0], records, revision, compacted);
+        RangeQuery newest = new(KeyRange.Prefix("k/"))
+        {
+            SortTarget = SortTarget.Mod,
+            SortOrder = SortOrder.Descend,
+            Limit = Limit,
+            KeysOnly = true,
+        };
+        WorkMeter meter = new();
+        RangeRule.Run(newest, view.Within(meter));
+        Assert.That(meter.Used, Is.LessThan(2 * Limit * KeyNode.Width * WorkMeter.VisitBytes));
+
+        foreach (
+            RangeQuery query in (RangeQuery[])
+                [
+                    newest,
+                    newest with
+                    {
+                        SortOrder = SortOrder.Ascend,
+                    },
+                    newest with
+                    {
+                        Range = RangeOf(700, 720),
+                    },
+                    newest with
+                    {
+                        Range = RangeOf(700, 701),
+                    },
+                    newest with
+                    {
+                        MaxModRevision = new(900),
+                        Range = RangeOf(100, 9000),
+                    },
+                    newest with
+                    {
+                        MinModRevision = new(900),
+                        MaxModRevision = new(903),
+                    },
+                    newest with
+                    {
+                        Revision = new(500),
+                    },
+                ]
+        )
+        {
+            RangeResult all = RangeRule.Run(query with { Limit = 0 }, view);
+            RangeResult page = RangeRule.Run(query, view);
+            Assert.That(page.KeyValues, Is.Not.Empty.And.EqualTo(all.KeyValues.Take(Limit)));
+            Assert.That((page.HasMore, page.TotalCount), Is.EqualTo((all.KeyValues.Count > Limit, all.TotalCount)));
         }
     }
 
@@ -194,6 +264,23 @@ internal sealed class SubtreeStampsTests
         return view;
     }
 
+    private void CheckRecent(int start, int end, long from, long readAt)
+    {
+        RecordKey[] expected =
+        [
+            .. model[start..end]
+                .Select(versions => versions.FindLast(version => version.At.Main <= readAt))
+                .Where(version => !version.IsDeleted && version.At.Main >= Math.Max(1, from))
+                .Select(version => version.At),
+        ];
+        foreach (KeyIndex index in replicas)
+        {
+            RecentKeys found = new(from);
+            index.VisitRecent(RangeOf(start, end), readAt, found, null);
+            Assert.That(found.Places.SetEquals(expected));
+        }
+    }
+
     /// <summary>Checks that "mod revision less than" flips exactly at the newest live key, for apply and for readers.</summary>
     private void CheckCondition(int start, int end, long readAt)
     {
@@ -236,5 +323,12 @@ internal sealed class SubtreeStampsTests
             index.FindChanges(RangeOf(start, end), compacted, from, upTo, int.MaxValue, found);
             Assert.That(found.SequenceEqual(expected), $"keys {start} to {end}, revisions {from} to {upTo}");
         }
+    }
+
+    private sealed record RecentKeys(long MinRevision) : IRecentKeyVisitor
+    {
+        public HashSet<RecordKey> Places { get; } = [];
+
+        public void Visit(ReadOnlySpan<byte> key, in KeyHead head) => Places.Add(head.At);
     }
 }

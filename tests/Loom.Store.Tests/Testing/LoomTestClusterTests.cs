@@ -87,7 +87,7 @@ internal sealed class LoomTestClusterTests
         await first.HeartbeatAsync("half"u8.ToArray());
         await cluster.KillAsync("east");
         Assert.That((await jobs.GetAsync(id))?.Info.State, Is.EqualTo(JobState.Running));
-        await cluster.AdvanceAsync(new JobWorkerOptions().LeaseTimeToLive);
+        await cluster.AdvanceAsync(TimeSpan.FromSeconds(20));
 
         JobContext second = await west.NextAsync();
         Assert.That(second.Progress.ToArray(), Is.EqualTo("half"u8.ToArray()));

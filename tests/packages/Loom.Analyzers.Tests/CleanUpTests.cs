@@ -49,10 +49,46 @@ internal sealed class CleanUpTests
     [TestCase(
         "error 14",
         """await job.CleanUpAsync("c", () => job.RaceAsync("r", async () => { try { await PayAsync(job); } finally { await PayAsync(job, "x"); } }, () => job.DelayAsync("d", Hour)));""",
-        "down pay; start; hours 1.1 => Done: x"
+        "down pay; start; hours 1.1 => Half done: x"
     )]
     public async Task A_fixed_block_does_what_it_should_after_a_cancel(string findings, string body, string story) =>
         await Story.CheckFixAsync(Snippet.Of(body), findings, story);
+
+    [TestCase("error 14", """catch { await PayAsync(job, "refund"); throw; }""")]
+    [TestCase(
+        "warning 9",
+        """catch (Exception) { await job.CleanUpAsync("c", () => PayAsync(job, "refund")); throw; }"""
+    )]
+    public async Task A_fixed_catch_all_refunds_after_a_failure_or_a_cancel_and_not_after_a_bug(
+        string findings,
+        string block
+    )
+    {
+        const string Attempt = """
+            try
+            {
+                await PayAsync(job, "ship");
+                Message note = await job.WaitForSignalAsync<Message>(Hour);
+                job.SetResult(note.Text == "lost" ? throw new JobFailedException("lost") : int.Parse(note.Text));
+            }
+            """;
+        Snippet wrong = Snippet.Of(Attempt + block);
+        Assert.That(await wrong.FindingsAsync(), Is.EqualTo(findings));
+        Assert.That($"{(await wrong.AnalyzeAsync())[0]}", Does.Contain("when (e is JobFailedException or"));
+
+        Snippet right = (await wrong.OffersAsync())[0];
+
+        Assert.That(await right.AnalyzeAsync(), Is.Empty);
+        await Story.CheckAsync(
+            right,
+            [
+                "start; send no number => Parked: ship",
+                "start; send lost => Dead: ship, refund",
+                "refuse ship; start => Dead: refund",
+                "down ship; start; cancel => Cancelled: refund",
+            ]
+        );
+    }
 
     [Test]
     public async Task A_catch_all_that_goes_on_may_also_be_a_clean_up()
@@ -80,7 +116,7 @@ internal sealed class CleanUpTests
         """try { await PayAsync(job); } catch (Exception e) when (e is not OperationCanceledException) { await PayAsync(job, "other"); }"""
     )]
     [TestCase(
-        """try { await PayAsync(job); } catch (JobCanceledException) { throw; } catch { await PayAsync(job, "other"); }"""
+        """try { await PayAsync(job); } catch (JobCanceledException) { throw; } catch (JobFailedException) { await PayAsync(job, "other"); }"""
     )]
     [TestCase(
         """try { await PayAsync(job); } catch (StepFailedException) { if (await PayAsync(job, "other") == "ok") { return; } throw; }"""

@@ -118,7 +118,7 @@ internal sealed class HelperTests
     [TestCase(
         "private string plan; private void Change(Message message) => plan = message.Text;",
         """job.OnSignal<Message>(Change); await job.StepAsync("bill", _ => shop.DoAsync(plan));""",
-        "error 15"
+        "warning 27"
     )]
     public async Task A_field_is_state_of_the_workflow_unless_it_was_injected(
         string members,

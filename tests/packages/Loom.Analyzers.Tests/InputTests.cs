@@ -38,7 +38,7 @@ internal sealed class InputTests
     )]
     [TestCase(
         "error 15",
-        """List<Message> all = []; job.OnSignal<Message>(all.Add); await job.WaitUntilAsync("earlier", () => all.Count > 0, TimeSpan.Zero); await job.StepAsync("count", _ => shop.DoAsync($"{all.Count}"));""",
+        """List<Message> all = []; job.OnSignal<Message>(all.Add); await job.WaitUntilAsync("earlier", () => all.Count > 0, TimeSpan.Zero); await Task.WhenAll(job.StepAsync("count", _ => shop.DoAsync($"{all.Count}")), job.WaitUntilAsync("one", () => all.Count > 0)); job.SetResult(all);""",
         "down 0; start; send a; up 0; hours 1 => Done: 0"
     )]
     [TestCase(
@@ -191,7 +191,7 @@ internal sealed class InputTests
     public async Task No_fix_makes_an_input_of_a_queue_that_the_step_changes()
     {
         Snippet wrong = Snippet.Of(
-            """Queue<string> inbox = []; job.OnSignal<Message>(one => inbox.Enqueue(one.Text)); await job.StepAsync("a", _ => shop.DoAsync(inbox.Dequeue()));"""
+            """Queue<string> inbox = []; job.OnSignal<Message>(one => inbox.Enqueue(one.Text)); await PauseAsync(job); await Task.WhenAll(job.StepAsync("a", _ => shop.DoAsync(inbox.Dequeue())), PauseAsync(job, "b")); job.SetResult(inbox);"""
         );
 
         Assert.That(await wrong.FindingsAsync(), Is.EqualTo("warning 7, error 15"));

@@ -14,12 +14,12 @@ internal sealed class RaceTests
     [TestCase(
         "error 12",
         """string first = await await Task.WhenAny(PayAsync(job, "a"), PayAsync(job, "b")); await PayAsync(job, "use " + first);""",
-        "down a; start; up a; hours 1 => Done: b, use b"
+        "down a; start; up a; hours 1 => Half done: b, use b"
     )]
     [TestCase(
         "error 12",
         """Task<string> first = await Task.WhenAny([PayAsync(job, "a"), PayAsync(job, "b")]); await PayAsync(job, "use " + first.Result);""",
-        "down a; start => Done: b, use b"
+        "down a; start => Half done: b, use b"
     )]
     [TestCase(
         "error 12",
@@ -52,6 +52,11 @@ internal sealed class RaceTests
         "start; hours 1.5; approve ann; hours 2 => Done: pay 0, pay 1"
     )]
     [TestCase(
+        "error 16",
+        """Task stop = job.WaitForSignalAsync<Approval>(Forever); await PayAsync(job); if (!stop.IsCompleted) { await PayAsync(job, "ship"); }""",
+        "down pay; start; approve ann; up pay; hours 1 => Done: pay"
+    )]
+    [TestCase(
         "error 17",
         """await ((Task)PayAsync(job)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); await PayAsync(job, "ship");""",
         "refuse pay; start => Done: ship"
@@ -71,6 +76,9 @@ internal sealed class RaceTests
         """var pay = PayAsync(job); if (await Task.WhenAny(pay, job.DelayAsync("limit", Hour)) == pay && order.Id != "") { await pay; }"""
     )]
     [TestCase("Task.WaitAny([PayAsync(job)], 100);")]
+    [TestCase(
+        """Task stop = job.WaitForSignalAsync<Approval>(Forever, "a"); await PauseAsync(job); job.SetResult(stop.IsCompleted);"""
+    )]
     public async Task No_fix_is_offered_that_could_change_the_meaning(string body) =>
         Assert.That(await Snippet.Of(body).OffersAsync(), Is.Empty);
 

@@ -53,6 +53,10 @@ internal sealed class WorkflowAnalyzerTests
         9,
         """foreach (string item in order.Items) { try { await PayAsync(job, item); } catch (Exception) { } }"""
     )]
+    [TestCase(
+        10,
+        """try { await job.WaitForSignalAsync<Approval>(Hour); } catch (OperationCanceledException) { job.SetResult("late"); }"""
+    )]
     [TestCase(2, """await PayAsync(job, Ids.Next());""")]
     [TestCase(
         10,
@@ -172,7 +176,7 @@ internal sealed class WorkflowAnalyzerTests
 
     [TestCase(
         "try { await PayAsync(job); } catch (TaskCanceledException) { throw; }",
-        "Write: catch (JobCanceledException)"
+        "catch (JobCanceledException) only for the cancel"
     )]
     [TestCase(
         """try { await PayAsync(job); } catch (StepFailedException) { await PayAsync(job, "refund"); throw; }""",

@@ -148,6 +148,21 @@ internal sealed class JobTests : BrowserTest
         await ActAsync("Retry chosen", () => AreCancelledAsync("1 11 2 3"));
     }
 
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_next_page_continues_after_the_last_row_although_jobs_have_come_since()
+    {
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue mail = new(fleet.Store("east1"), "mail");
+        await mail.EnqueueManyAsync(Enumerable.Range(100, 102), i => new() { Id = $"{i}", Kind = "Send" });
+        await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting");
+        await Tab.GetByText("Next page").ClickAsync();
+        await mail.EnqueueAsync("", new() { Id = "new", Kind = "Send" });
+
+        await Expect(Tab.GetByText("103 jobs, the newest first.")).ToBeVisibleAsync();
+        await Expect(Rows("Jobs").Locator("a")).ToHaveTextAsync(["200", "201"]);
+    }
+
     [TestCase("Retry all dead jobs", 2)]
     [TestCase("Delete all dead jobs", 0)]
     [Category(Tier.Full)]
@@ -174,7 +189,7 @@ internal sealed class JobTests : BrowserTest
                 new()
                 {
                     Kinds = [kind],
-                    LeaseTimeToLive = Day,
+                    SilenceTimeout = Day,
                     DrainTimeout = default,
                 }
             );
@@ -231,8 +246,8 @@ internal sealed class JobTests : BrowserTest
             ]);
 
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-8");
-        await Expect(View).ToContainTextAsync("Waits forsignal 'approve#1'");
-        await Expect(Rows("Timeline").Last).ToContainTextAsync("approve#1signalwaiting until");
+        await Expect(View).ToContainTextAsync("Waits forsignal 'approve/ops#1'");
+        await Expect(Rows("Timeline").Last).ToContainTextAsync("approve/ops#1signalwaiting until");
         await Link("vm-1").ClickAsync();
         await Expect(Group("Result")).ToHaveTextAsync("10.0.0.7");
         await Expect(Link("cluster-8")).ToBeVisibleAsync();
@@ -241,9 +256,59 @@ internal sealed class JobTests : BrowserTest
         async Task<string?> EffectAsync(string id) =>
             (string?)
                 (await calls.AskAsync("steer", $$"""{"action":"retry","queue":"provision","id":"{{id}}"}"""))["effect"];
-        Assert.That(await EffectAsync("cluster-6"), Does.Contain("begins anew"));
         Assert.That(await EffectAsync("cluster-7"), Does.StartWith("Only the undo is repeated."));
         Assert.That(await EffectAsync("cluster-8"), Does.Contain("due at once"));
+    }
+
+    [Test]
+    public async Task An_operator_restarts_an_undone_job_and_confirms_one_with_an_unknown_outcome()
+    {
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        JobQueue bank = new(fleet.Store("east1"), "bank");
+        await bank.EnqueueManyAsync(["order", "wire"], id => new()
+            {
+                Id = id,
+                Kind = id,
+                MaxAttempts = 1,
+            });
+        bool isWiring = false;
+        await using (new RunningWorker(bank, HandleAsync, new() { DrainTimeout = TimeSpan.Zero }))
+        {
+            await RunningWorker.UntilAsync(bank, "order", job => job.IsUndone);
+            await Wait.UntilAsync(() => Volatile.Read(ref isWiring), "the wire runs");
+        }
+
+        await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=bank&id=order");
+        await Expect(View).ToContainTextAsync("The undo of its step 'charge' has run.");
+        await Expect(Button("Retry")).ToHaveCountAsync(0);
+        await Button("Restart").ClickAsync();
+        await Expect(Tab.Locator("dialog")).ToContainTextAsync("may happen twice: 'mail'.");
+        await Button("Apply").ClickAsync();
+        await RunningWorker.UntilAsync(bank, "order", job => job.State == JobState.Waiting);
+
+        await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=bank&id=wire");
+        await Tab.ReloadAsync();
+        await Expect(View).ToContainTextAsync("The outcome is unknown.");
+        await Button("Confirm as done").ClickAsync();
+        await Button("Dry run").ClickAsync();
+        await Button("Apply").ClickAsync();
+        await RunningWorker.UntilAsync(bank, "wire", job => job.State == JobState.Waiting);
+
+        Task HandleAsync(JobContext claim, CancellationToken token)
+        {
+            if (claim.Id == "wire")
+            {
+                Volatile.Write(ref isWiring, true);
+                return Task.Delay(Timeout.Infinite, token);
+            }
+
+            return claim.RunWorkflowAsync(async job =>
+            {
+                await job.StepAsync("mail", _ => Task.CompletedTask);
+                await job.StepAsync("charge", _ => Task.CompletedTask, undo: _ => Task.CompletedTask);
+                throw new JobFailedException("sold out");
+            });
+        }
     }
 
     [Test]
@@ -256,9 +321,11 @@ internal sealed class JobTests : BrowserTest
         await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-8");
         await Button("Send signal").ClickAsync();
         await Expect(Tab.GetByLabel("Kind", new() { Exact = true })).ToHaveValueAsync("approve");
+        await Expect(Tab.GetByLabel("Key, if the wait has one")).ToHaveValueAsync("ops");
         await Tab.GetByLabel("Value, as JSON").FillAsync("""{"By":"ann"}""");
         await Button("Dry run").ClickAsync();
-        await Expect(Tab.Locator("dialog")).ToContainTextAsync("The job awaits a signal of this kind");
+        await Expect(Tab.Locator("dialog"))
+            .ToContainTextAsync("The job awaits the signal 'approve' with the key 'ops'");
         await Button("Apply").ClickAsync();
         await RunningWorker.UntilAsync(provision, "cluster-8", job => job.State == JobState.Done);
         await Button("Close").ClickAsync();
@@ -341,6 +408,10 @@ internal sealed class JobTests : BrowserTest
         """{"action":"signal","queue":"mail","id":"later","signalKind":"a","signalId":"1","value":"yes","apply":true}""",
         HttpStatusCode.BadRequest
     )]
+    [TestCase(
+        """{"action":"signal","queue":"mail","id":"later","signalKind":"a","signalKey":":b","signalId":"1","value":"1","apply":true}""",
+        HttpStatusCode.BadRequest
+    )]
     [TestCase("""{"action":"skip-undo","queue":"mail","id":"later","apply":true}""", HttpStatusCode.Conflict)]
     [TestCase("""{"action":"terminate","queue":"mail","id":"later","apply":true}""", HttpStatusCode.BadRequest)]
     [TestCase("""{"action":"cancel-all","queue":"mail","apply":true}""", HttpStatusCode.BadRequest)]
@@ -379,7 +450,7 @@ internal sealed class JobTests : BrowserTest
         Func<JobContext, CancellationToken, Task> handler
     )
     {
-        await using RunningWorker worker = new(queue, handler, new() { LeaseTimeToLive = Day });
+        await using RunningWorker worker = new(queue, handler, new() { SilenceTimeout = Day });
         await Wait.UntilAsync(() => queue.GetStatusAsync(), isReached, status => $"{status}");
     }
 

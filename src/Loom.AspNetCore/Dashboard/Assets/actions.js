@@ -56,9 +56,14 @@ export function steer(title, request, fields = []) {
 export function signal(title, request, awaited) {
   const signalId = crypto.getRandomValues(new Uint32Array(4)).join("-");
   steer(title, { ...request, signalId }, [
-    field("Kind", { name: "signalKind", required: true, value: awaited }),
+    field("Kind", { name: "signalKind", required: true, value: awaited?.kind }),
+    field("Key, if the wait has one", { name: "signalKey", value: awaited?.key }),
     field("Value, as JSON", { name: "value", required: true, placeholder: '{"By":"ann"}' }),
   ]);
+}
+
+export function confirm(title, request) {
+  steer(title, request, [field("Result as JSON, if the step has one", { name: "result" })]);
 }
 
 export function terminate(title, request) {

@@ -2,7 +2,7 @@
 import { h, card, table, heading, route, badge, note } from "./dom.js";
 import { count, moment, plural, size, span } from "./format.js";
 import { call } from "./api.js";
-import { signal, terminate } from "./actions.js";
+import { confirm, signal, terminate } from "./actions.js";
 import { cluster } from "./cluster.js";
 import { fromBase64, toBase64, linesOf } from "./bytes.js";
 import { listing } from "./key.js";
@@ -34,9 +34,14 @@ export const job = ({ queue = "", id = "" }) => ({
   ],
 });
 
-function advice({ state, endsAs, awaitsUndo, undoFailed }) {
+function advice({ state, awaitsUndo, undoFailed, isHalfDone, isOutcomeUnknown, retryRefusal }) {
+  if (isOutcomeUnknown)
+    return note("bad", h("b", "The outcome is unknown. "), "Check the other system. If the work was done, confirm it. Otherwise retry or cancel the job.");
   if (state === "parked")
     return note("bad", h("b", "This job is parked. "), "Its last error says why. Nothing was undone, and a fixed version continues it.");
+  if (isHalfDone && !awaitsUndo)
+    return note("bad", h("b", "A step has begun and not finished. "), "Its effect may stand. Check that, and then skip its undo.");
+  if (retryRefusal) return note("plain", h("b", "This job cannot simply go on. "), visible(retryRefusal));
   if (!awaitsUndo) return null;
   return undoFailed
     ? note("bad", h("b", "The undo has failed. "), "What the job has done may still exist. A retry repeats only the undo.")
@@ -77,10 +82,13 @@ function facts(queue, job) {
     ),
     h(
       "div.foot",
-      ["parked", "dead", "cancelled"].includes(job.state) && action("Retry", request("retry")),
+      ["parked", "dead", "cancelled"].includes(job.state) && !job.retryRefusal && action("Retry", request("retry")),
+      job.retryRefusal && !job.isUndone && action("Retry after clean-up", request("retry-after-clean-up")),
+      job.retryRefusal && !job.parent && !job.awaitsUndo && action("Restart", request("restart")),
+      job.isOutcomeUnknown && ask("Confirm as done", (title) => confirm(title, request("confirm"))),
       job.state === "waiting" && job.due > Date.now() && action("Run now", request("retry")),
       takesSignals && ask("Send signal", (title) => signal(title, request("signal"), job.steps.awaitedSignal)),
-      job.undoFailed && !job.parent && action("Skip undo", request("skip-undo")),
+      (job.undoFailed || (job.isHalfDone && !job.awaitsUndo)) && !job.parent && action("Skip undo", request("skip-undo")),
       canEnd && !job.endsAs && action("Cancel job", request("cancel")),
       canEnd && ask("End by force", (title) => terminate(title, request("terminate"))),
     ),

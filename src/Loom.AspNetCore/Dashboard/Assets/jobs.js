@@ -21,19 +21,20 @@ export const attempts = (job) => [
 export const action = (text, request, subject = visible(request.id ?? request.queue), disabled = false) =>
   cluster.now.root && h("button", { type: "button", disabled, onclick: () => steer(`${text}: ${subject}`, request) }, text);
 
-export function remarkOn({ state, endsAs, isUndone }) {
+export function remarkOn({ state, endsAs, isUndone, isHalfDone }) {
   if (endsAs) return state === "dead" ? badge("bad", "undo failed") : badge("warn", "being undone");
+  if (isHalfDone) return badge("bad", "half done");
   return isUndone && badge("plain", "undone");
 }
 
 export function waitsFor(job) {
-  if (job.state === "parked") return "a fixed version";
+  if (job.state === "parked") return job.isOutcomeUnknown ? "a person" : "a fixed version";
   if (job.waitsFor) return visible(job.waitsFor);
   if (job.due > Date.now()) return job.attempts > 0 ? "its next attempt" : "its time";
   return job.orderKey || job.concurrencyKey ? "a worker, or other jobs of its key" : "a worker";
 }
 
-export const jobs = ({ queue, state = "running", prefix, jobKind, key, error, skip }, draw) => ({
+export const jobs = ({ queue, state = "running", prefix, jobKind, key, error, afterRevision, afterKey }, draw) => ({
   title: "Jobs",
   every: 2000,
   load: async () => {
@@ -44,7 +45,7 @@ export const jobs = ({ queue, state = "running", prefix, jobKind, key, error, sk
     const name = queue ?? queues.rows[0]?.name;
     if (!name) return { queues };
     const chosen = queues.rows.find((row) => row.name === name) ?? (await call("queues", { queue: name })).rows[0];
-    const list = await call("jobs", { queue: name, state, prefix, jobKind, key, error, skip: +skip || 0 });
+    const list = await call("jobs", { queue: name, state, prefix, jobKind, key, error, afterRevision: +afterRevision || 0, afterKey });
     const schedules = chosen.schedules > 0 && (await call("schedules", { queue: name }));
     return { queues, chosen, list, schedules, workers: await call("workers", { queue: name }) };
   },
@@ -60,14 +61,14 @@ export const jobs = ({ queue, state = "running", prefix, jobKind, key, error, sk
   body({ queues, chosen, list, schedules, workers }) {
     return [
       queueCard(queues),
-      chosen && jobCard(chosen, { state, prefix, jobKind, key, error }, skip, list, this.marked, draw),
+      chosen && jobCard(chosen, { state, prefix, jobKind, key, error }, afterKey, list, this.marked, draw),
       schedules && scheduleCard(chosen.name, schedules),
       workers && workerCard(chosen.name, workers),
     ];
   },
 });
 
-function jobCard({ name: queue, paused }, filter, skip, list, marked, draw) {
+function jobCard({ name: queue, paused }, filter, isLaterPage, list, marked, draw) {
   const { state } = filter;
   const verb = { running: "Cancel", waiting: "Cancel", parked: "Cancel", dead: "Retry", cancelled: "Retry" }[state];
   const mark = ({ id }) =>
@@ -120,7 +121,7 @@ function jobCard({ name: queue, paused }, filter, skip, list, marked, draw) {
         h("button", "Show"),
       ),
     ),
-    table("Jobs", columns.filter(Boolean), list.rows, isFiltered || skip ? "No such job was found." : `No job is ${state}.`),
+    table("Jobs", columns.filter(Boolean), list.rows, isFiltered || isLaterPage ? "No such job was found." : `No job is ${state}.`),
     h(
       "div.foot",
       verb &&
@@ -132,12 +133,11 @@ function jobCard({ name: queue, paused }, filter, skip, list, marked, draw) {
       list.total > 0 &&
         h(
           "span",
-          `${isSearch ? "Among " : ""}${plural(list.total, "job")}, `,
-          list.isNewestFirst ? "the newest first." : "by id: there are too many to sort.",
+          `${isSearch ? "Among " : ""}${plural(list.total, "job")}, the newest first.`,
           list.isCut && " The page reads no further. Give the start of an id, or run: loom jobs list",
         ),
-      skip && h("a", { href: address() }, "First page"),
-      list.next && h("a", { href: address({ skip: list.next }) }, "Next page"),
+      isLaterPage && h("a", { href: address() }, "First page"),
+      list.next && h("a", { href: address(list.next) }, "Next page"),
     ),
   );
 }
@@ -170,10 +170,10 @@ function queueCard({ rows, more }) {
     const link = { href: route("jobs", { queue: queue.name, state }), "aria-label": `${text} ${state} in ${queue.name}` };
     return queue[state] > 0 ? h("a.count", link, TONES[state] === "bad" ? badge("bad", `${text} ${state}`) : text) : text;
   };
-  const activity = ({ paused, stalled, withoutWorker, kindsWithoutWorker: kinds }) => {
+  const activity = ({ paused, overdue, withoutWorker, kindsWithoutWorker: kinds }) => {
     if (paused) return badge("warn", "paused");
     if (withoutWorker > 0) return badge("bad", kinds ? `no worker for ${visible(kinds)}` : "no worker");
-    return stalled ? badge("bad", "no worker takes its jobs") : "active";
+    return overdue ? badge("bad", "jobs are overdue") : "active";
   };
   const status = ({ limit, rate, period, ...queue }) => [
     activity(queue),

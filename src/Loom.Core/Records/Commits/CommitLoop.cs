@@ -52,6 +52,12 @@ internal readonly record struct CommitLoop(
     public Func<LoomException, TimeSpan?>? PauseBeforeRegrant { get; init; }
 
     /// <summary>
+    /// Makes the <see cref="LoomTransaction.Tag"/> before each run of the function. A package keeps there what its calls
+    /// on the transaction must tell its <see cref="Send"/>.
+    /// </summary>
+    public Func<object>? NewTag { get; init; }
+
+    /// <summary>
     /// Runs a transaction's function and commits its writes, and repeats both after each conflict. Returns the revision
     /// of the commit.
     /// </summary>

@@ -63,6 +63,9 @@ public sealed partial class LoomTransaction
     /// </summary>
     internal bool LacksDate { get; set; }
 
+    /// <summary>What <see cref="CommitLoop.NewTag"/> has made for this run of the function, or null.</summary>
+    internal object? Tag { get; init; }
+
     /// <summary>
     /// The leases that the transaction's puts with a time to live need, or null if it has no such put.
     /// </summary>

@@ -10,8 +10,11 @@ namespace Loom.Jobs;
 /// </remarks>
 internal sealed class Branch(Branch? parent, bool isCleanUp = false)
 {
+    /// <summary>In how many clean-ups this branch lies, counting itself.</summary>
+    public int CleanUpDepth { get; } = (parent?.CleanUpDepth ?? 0) + (isCleanUp ? 1 : 0);
+
     /// <summary>Whether this branch is a clean-up or lies in one, so that a cancel of the job does not stop it.</summary>
-    public bool IsInCleanUp { get; } = isCleanUp || parent?.IsInCleanUp == true;
+    public bool IsInCleanUp => CleanUpDepth > 0;
 
     /// <summary>Why this branch may make no more calls, or null if it may.</summary>
     public string? StopReason
@@ -27,13 +30,6 @@ internal sealed class Branch(Branch? parent, bool isCleanUp = false)
     public bool IsDrained
     {
         get => field || StoppedWith?.IsDrained == true;
-        set;
-    }
-
-    /// <summary>Whether this branch, or one that it lies in, has lost a race.</summary>
-    public bool IsLost
-    {
-        get => field || parent?.IsLost == true;
         set;
     }
 

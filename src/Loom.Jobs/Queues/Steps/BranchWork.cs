@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Loom.Jobs;
 
 /// <summary>
-/// Does the work for the calls that <see cref="Branching"/> makes: it stops the children of branches, undoes the losers
-/// of a race, and ends a failed clean-up that a caller has skipped.
+/// Does the work for the calls that <see cref="Branching"/> makes: it stops the children of branches, undoes the calls
+/// that a stop has interrupted, and ends a failed clean-up that a caller has skipped.
 /// </summary>
 /// <remarks>
 /// Its progress is in the entries of the stopped calls, so another worker can repeat it from the start. The call's own
@@ -17,7 +17,7 @@ internal sealed class BranchWork(JobContext job, Journal journal, StepRunner run
     // For each stop whose children this claim has told, the calls that may not have ended yet.
     private readonly Dictionary<StepCall, Stack<StepCall>> stopping = [];
 
-    // Why the undo of a race has halted, and up to which revision the journal had been read before.
+    // Why the undos of a stop have halted, and up to which revision the journal had been read before.
     private readonly ConcurrentDictionary<StepCall, (UndoHalt Halt, long Revision)> halted = [];
 
     public void BeginDue(Replay replay, DateTimeOffset now)
@@ -26,11 +26,7 @@ internal sealed class BranchWork(JobContext job, Journal journal, StepRunner run
         {
             if (call.Kind == JobStepKind.Stop)
             {
-                Stop(replay, call);
-            }
-            else if (call.Kind == JobStepKind.Undo)
-            {
-                Undo(replay, call, now);
+                Stop(replay, call, now);
             }
             else if (journal.IsSkipped(journal.Entries.Find(call.Key)))
             {
@@ -39,7 +35,7 @@ internal sealed class BranchWork(JobContext job, Journal journal, StepRunner run
         }
     }
 
-    private void Stop(Replay replay, StepCall stop)
+    private void Stop(Replay replay, StepCall stop, DateTimeOffset now)
     {
         if (!stopping.TryGetValue(stop, out Stack<StepCall>? left))
         {
@@ -61,7 +57,7 @@ internal sealed class BranchWork(JobContext job, Journal journal, StepRunner run
 
         if (left.Count == 0)
         {
-            running.Begin(stop, () => EndAsync(replay, stop));
+            Undo(replay, stop, now);
         }
     }
 
@@ -72,35 +68,35 @@ internal sealed class BranchWork(JobContext job, Journal journal, StepRunner run
     private StepRecord? OpenChildOf(StepCall call) =>
         journal.Entries.Find(call.Key) is { IsOpenChild: true } child ? child : null;
 
-    private void Undo(Replay replay, StepCall race, DateTimeOffset now)
+    private void Undo(Replay replay, StepCall stop, DateTimeOffset now)
     {
-        (UndoHalt? halt, long revision) = halted.GetValueOrDefault(race);
+        (UndoHalt? halt, long revision) = halted.GetValueOrDefault(stop);
         if (halt is { HasFailed: true })
         {
-            race.Problem = halt.Text;
+            stop.Problem = halt.Text;
         }
         else if (halt?.Due is { } due && due > now)
         {
-            replay.Open.SetTimer(race, due);
+            replay.Open.SetTimer(stop, due);
         }
         else if (halt is not { Due: null } || revision != journal.Entries.Revision)
         {
-            running.Begin(race, () => UndoAsync(replay, race));
+            running.Begin(stop, () => UndoAsync(replay, stop));
         }
     }
 
-    private async Task UndoAsync(Replay replay, StepCall race)
+    private async Task UndoAsync(Replay replay, StepCall stop)
     {
         long revision = journal.Entries.Revision;
-        Dictionary<string, StepCall> calls = race.Targets!.ToDictionary(call => call.Key);
+        Dictionary<string, StepCall> calls = stop.Targets!.ToDictionary(call => call.Key);
         Undoing undoing = new(job, journal, entry => calls[entry.Key], runner);
-        if (await undoing.UndoLosersAsync(race).ConfigureAwait(false) is { } halt)
+        if (await undoing.UndoInterruptedAsync(stop).ConfigureAwait(false) is { } halt)
         {
-            halted[race] = (halt, revision);
+            halted[stop] = (halt, revision);
         }
         else
         {
-            await EndAsync(replay, race).ConfigureAwait(false);
+            await EndAsync(replay, stop).ConfigureAwait(false);
         }
     }
 

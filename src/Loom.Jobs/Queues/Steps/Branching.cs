@@ -9,12 +9,13 @@ namespace Loom.Jobs;
 /// <list type="number">
 /// <item>Their open calls are withdrawn, so no wait takes a signal and no step is retried.</item>
 /// <item>Their running steps and children end. Otherwise a refund could overtake its payment.</item>
-/// <item>A step or a child that has still succeeded returns its result. The other calls throw the cancel, and the
-/// branches run their clean-ups.</item>
-/// <item>For a race, their steps and children are undone.</item>
+/// <item>Those of them that have an undo are undone, even if they have still succeeded. The workflow has never seen
+/// their results. What had returned to it before the stop stands, because its variables may count on it.</item>
+/// <item>The open calls throw the cancel, and the branches run their clean-ups. Only a step or a child that has
+/// succeeded and has no undo returns its result.</item>
 /// </list>
-/// <para>The second and the fourth stage take time, so each is a call with an entry in the journal, for which
-/// <see cref="BranchWork"/> does the work. Branches that have only waited need neither.</para>
+/// <para>The second and the third stage take time, so together they are a call with an entry in the journal, for which
+/// <see cref="BranchWork"/> does the work. Branches that have only waited need none.</para>
 /// </remarks>
 internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
 {
@@ -38,7 +39,7 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
     /// <summary>The branch in which the calling code runs.</summary>
     public Branch Current => Entered.Value is { } entered && entered.Owner == this ? entered.Branch : Root;
 
-    /// <summary>Runs functions until the first has ended, stops and undoes the others, and returns its index.</summary>
+    /// <summary>Runs functions until the first has ended, stops the others, and returns its index.</summary>
     public async Task<int> RaceAsync(string name, Func<Task>[] functions)
     {
         using Nesting nesting = new(replay, scheduler, Current);
@@ -53,10 +54,7 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
 
         await DecisionAsync(nesting, branches, () => winner is not null).ConfigureAwait(true);
         branches.RemoveAt(winner!.Value);
-        branches.ForEach(loser => loser.IsLost = true);
         await StopAsync(name, branches, $"This branch has lost the race '{name}'.").ConfigureAwait(true);
-        await AwaitWorkAsync(JobStepKind.Undo, name, [.. branches.SelectMany(loser => loser.Calls)])
-            .ConfigureAwait(true);
         ThrowIfAny(failure);
         return winner.Value;
 
@@ -118,7 +116,10 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
                 Problem =
                     $"The clean-up '{name}' has failed. A retry repeats its failed step. If you clean up by hand, skip it. {failure.Message}",
                 FailedEntry =
-                    replay.EntryOf(failure) is { } entry && branch.Calls.Contains(replay.Find(entry)!) ? entry : null,
+                    replay.EntryOf(failure, branch) is { } entry && branch.Calls.Contains(replay.Find(entry)!)
+                        ? entry
+                        : null,
+                FailedBranch = branch,
             };
             await replay.AddAsync<NoResult?>(failed).ConfigureAwait(true);
         }
@@ -194,7 +195,11 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
         branches.ForEach(branch => branch.StopReason = reason);
         List<StepCall> open = [.. branches.SelectMany(branch => branch.Calls).Where(IsToStop)];
         open.ForEach(replay.Open.Withdraw);
-        await AwaitWorkAsync(JobStepKind.Stop, name, [.. open]).ConfigureAwait(true);
+        if (open.Exists(call => call.HasEffects))
+        {
+            await replay.AddAsync<NoResult?>(new(JobStepKind.Stop, name) { Targets = open }).ConfigureAwait(true);
+        }
+
         branches.ForEach(branch => branch.IsDrained = true);
         open.ForEach(EndStopped);
         await CleanUpsAsync(branches).ConfigureAwait(true);
@@ -207,12 +212,9 @@ internal sealed class Branching(Replay replay, WorkflowScheduler scheduler)
     private Task CleanUpsAsync(List<Branch> branches) =>
         scheduler.WhenIdleAnd(() => branches.TrueForAll(branch => branch.Nested == 0));
 
-    private Task AwaitWorkAsync(JobStepKind kind, string name, List<StepCall> targets) =>
-        targets.Exists(call => call.HasEffects)
-            ? replay.AddAsync<NoResult?>(new StepCall(kind, name) { Targets = targets })
-            : Task.CompletedTask;
-
-    /// <summary>Ends a withdrawn call. Its branch must learn of a success, or it would clean up the wrong thing.</summary>
+    /// <summary>
+    /// Ends a withdrawn call. If it has succeeded and was not undone, its effect stands, so its branch must learn of it.
+    /// </summary>
     private void EndStopped(StepCall call)
     {
         if (call.HasEffects && replay.Entries.Find(call.Key) is { State: JobState.Done } done)

@@ -8,4 +8,10 @@ internal interface IWorkerFaults
 {
     /// <summary>Whether a worker drops a job after each step that it has recorded, as if the worker had died.</summary>
     bool KillsAfterEachStep { get; }
+
+    /// <summary>
+    /// Ends a pause of the worker's process. A worker calls it when it is told to stop, so that a test which ends during
+    /// a pause does not hang.
+    /// </summary>
+    void EndPause();
 }

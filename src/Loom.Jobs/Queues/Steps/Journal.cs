@@ -145,9 +145,29 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         );
     }
 
-    /// <summary>Marks an entry as withdrawn, so that no replay receives its result, its failure or its cancel.</summary>
-    public Task WithdrawAsync(StepRecord entry) =>
-        WriteStepAsync(entry with { State = JobState.Cancelled, DueAt = null }, null);
+    /// <summary>Writes entries as <see cref="WriteStepAsync"/> does, many at once.</summary>
+    public async Task WriteAllAsync(StepRecord[] changed)
+    {
+        foreach (StepRecord[] some in changed.Chunk(SharedEntries.MostInEntry))
+        {
+            await Task.WhenAll(some.Select(entry => WriteStepAsync(entry, null))).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Returns the entry with which an attempt has ended, as a worker that has lost the job must write it. A new end
+    /// gets no position, so the revision of that write becomes its position.
+    /// </summary>
+    public StepRecord AsLate(StepRecord entry)
+    {
+        StepRecord? stored = entries.Find(entry.Key);
+        return Stamped(entry) with
+        {
+            ModRevision = stored?.ModRevision ?? 0,
+            Order =
+                stored is null or { State: JobState.Waiting } || entry.Order != stored.Order ? default : entry.Order,
+        };
+    }
 
     /// <summary>
     /// Records that the job dies because of this call's <see cref="StepCall.Problem"/>, so that a skip applies to this
@@ -244,13 +264,7 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         Func<LoomTransaction, Task>? commit = null
     )
     {
-        entry = entry with
-        {
-            Round = held.Record.Round,
-            Worker = held.Record.Worker,
-            WrittenBy = version,
-            VersionAnswers = entries.VersionAnswers.Text,
-        };
+        entry = Stamped(entry);
         PutOperation put = steps.Put(entry.Key, entry.ToBytes());
         Compare[] guards = [held.Stands, ModRevision(put.Key) == entry.ModRevision, .. conditions ?? []];
         Operation[] writes = [put, .. more ?? []];
@@ -280,9 +294,17 @@ internal sealed class Journal(HeldJob held, StepEntries entries, int version)
         entry.ModRevision = last.Revision.Number;
         Entries.Add(entry);
         held.HasProgressed |= entry.HasEnded;
-        held.Progressed?.Invoke();
         return true;
     }
+
+    private StepRecord Stamped(StepRecord entry) =>
+        entry with
+        {
+            Round = held.Record.Round,
+            Worker = held.Record.Worker,
+            WrittenBy = version,
+            VersionAnswers = entries.VersionAnswers.Text,
+        };
 
     /// <summary>
     /// Returns how long to wait before retrying the grant of a lease that a step's own puts need for their time to

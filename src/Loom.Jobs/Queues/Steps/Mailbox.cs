@@ -7,8 +7,8 @@ namespace Loom.Jobs;
 /// </summary>
 /// <remarks>
 /// Each signal comes with a wake key, which tells the worker to read again. A signal moves to the taken ones in the
-/// transaction that records the end of its wait, so it is neither lost nor delivered twice. A retry that starts the job
-/// from the top deletes that record, so the signals that an earlier start has taken count as unread (rule J11).
+/// transaction that records the end of its wait, so it is neither lost nor delivered twice. A restart of the job
+/// deletes that record, so the signals that an earlier start has taken count as unread (rule J11).
 /// </remarks>
 internal sealed class Mailbox(HeldJob held)
 {
@@ -24,12 +24,6 @@ internal sealed class Mailbox(HeldJob held)
     // The revision up to which all signals were read, and the date of the last of them.
     private long revision;
     private DateTimeOffset lastSentAt;
-
-    /// <summary>
-    /// Why the last <see cref="FindFirst"/> could not read a signal for its wait, or null if nothing is wrong. Another
-    /// version of the application may be able to read that signal.
-    /// </summary>
-    public string? Problem { get; private set; }
 
     /// <summary>A condition that holds only if the job has got no signal since its signals were last read.</summary>
     public Compare HasNothingNew => Conditions.ModRevision(Signals.All) < revision + 1;
@@ -57,15 +51,31 @@ internal sealed class Mailbox(HeldJob held)
     public Compare[] HasNothingNewBy(DateTimeOffset end) => lastSentAt > end ? [] : [HasNothingNew];
 
     /// <summary>
-    /// Returns a sentence that names the kinds of the unread signals, or null if there are none. It helps to notice
-    /// that a sender uses the wrong kind.
+    /// Returns a sentence that names the kinds and keys of the unread signals, or null if there are none. It helps to
+    /// notice that a sender uses the wrong kind or key.
     /// </summary>
     public string? DescribeUnread()
     {
         lock (gate)
         {
-            string kinds = string.Join("', '", unread.Select(signal => signal.Kind).Distinct().Take(5));
-            return kinds is "" ? null : $"The job has unread signals of the kind '{kinds}', which no wait takes now.";
+            string some = string.Join(", ", unread.Select(signal => signal.Address).Distinct().Take(5));
+            return some is "" ? null : $"The job has unread signals, which no wait takes now: {some}.";
+        }
+    }
+
+    /// <summary>
+    /// Returns whether an unread signal has the kind of one of these waits, and only one of the two has a key. Either
+    /// the sender or the workflow has then probably forgotten the key.
+    /// </summary>
+    public bool HasForgottenKey(IEnumerable<StepCall> waits)
+    {
+        HashSet<(string Kind, bool HasKey)> awaited =
+        [
+            .. waits.Where(wait => !wait.IsHandler).Select(wait => (wait.Address.Kind, wait.Address.Key is not null)),
+        ];
+        lock (gate)
+        {
+            return unread.Exists(signal => awaited.Contains((signal.Address.Kind, signal.Address.Key is null)));
         }
     }
 
@@ -86,31 +96,34 @@ internal sealed class Mailbox(HeldJob held)
 
     /// <summary>
     /// Returns the oldest signal that one of these waits can take, together with that wait, or null if there is none. A
-    /// wait takes only a signal of its kind that was stored before its timeout.
+    /// wait takes only a signal of its kind and key that was stored before its timeout. A handler takes each key.
     /// </summary>
     public (StepCall Call, StepRecord Entry, SignalRecord Signal)? FindFirst(
         List<(StepCall Call, StepRecord Entry)> waits
     )
     {
-        Problem = null;
+        if (unread.Count == 0)
+        {
+            return null;
+        }
 
-        // A signal must not overtake an earlier one of its kind that cannot be read.
-        HashSet<string> blocked = [];
+        // No two open waits have the same address, and a kind with a handler has no other wait.
+        Dictionary<SignalAddress, (StepCall Call, StepRecord Entry)> receivers = waits.ToDictionary(wait =>
+            wait.Call.Address
+        );
         lock (gate)
         {
-            foreach (SignalRecord signal in unread.Where(signal => !blocked.Contains(signal.Kind)))
+            foreach (SignalRecord signal in unread)
             {
-                (StepCall? call, StepRecord entry) = waits.Find(wait =>
-                    wait.Call.SignalKind == signal.Kind && signal.SentAt <= wait.Entry.StartedAt + wait.Call.Delay
-                );
-                if (call is not null && CanRead(call, signal))
+                (StepCall? call, StepRecord entry) = receivers.GetValueOrDefault(signal.Address with { Key = null });
+                if (call is not { IsHandler: true })
                 {
-                    return (call, entry, signal);
+                    (call, entry) = receivers.GetValueOrDefault(signal.Address);
                 }
 
-                if (call is not null)
+                if (call is not null && signal.SentAt <= entry.StartedAt + call.Delay)
                 {
-                    blocked.Add(signal.Kind);
+                    return (call, entry, signal);
                 }
             }
         }
@@ -122,8 +135,13 @@ internal sealed class Mailbox(HeldJob held)
     /// Records in the job's journal that a wait has received <paramref name="signal"/>, and moves that signal in the
     /// same transaction, so that each signal is delivered once.
     /// </summary>
-    public async Task TakeAsync(Journal journal, StepRecord ended, SignalRecord signal)
+    /// <exception cref="WorkflowFaultException">
+    /// The wait cannot read the signal. That parks the job, so that neither a later signal nor the timeout overtakes what
+    /// may be an approval.
+    /// </exception>
+    public async Task TakeAsync(Journal journal, StepCall wait, StepRecord ended, SignalRecord signal)
     {
+        RequireReadable(wait, signal);
         List<Operation> move;
         lock (gate)
         {
@@ -209,17 +227,15 @@ internal sealed class Mailbox(HeldJob held)
         unread.Add(signal with { SentAt = lastSentAt });
     }
 
-    private bool CanRead(StepCall call, SignalRecord signal)
+    private static void RequireReadable(StepCall wait, SignalRecord signal)
     {
         try
         {
-            call.Read(signal.Value);
-            return true;
+            wait.Read(signal.Value);
         }
         catch (UnreadableJobException unreadable)
         {
-            Problem = unreadable.Message;
-            return false;
+            throw WorkflowFaults.UnreadableSignal(signal, unreadable);
         }
     }
 }

@@ -11,6 +11,7 @@ internal sealed class OpenCalls
     );
 
     private readonly PriorityQueue<StepCall, DateTimeOffset> timers = new();
+    private readonly PriorityQueue<StepCall, DateTimeOffset> childDeadlines = new();
 
     /// <summary>How many calls are open, without the waits that are made for handlers of signals.</summary>
     public int Count { get; private set; }
@@ -31,6 +32,11 @@ internal sealed class OpenCalls
 
     /// <summary>How many children of the workflow have not ended.</summary>
     public int Children { get; private set; }
+
+    /// <summary>
+    /// Whether the workflow waits for a time, a condition or a signal, and has no other work in progress.
+    /// </summary>
+    public bool OnlyWaits => Count > 0 && Steps == 0 && Children == 0 && Bookkeeping.Count == 0;
 
     /// <summary>The waits for conditions, in the order in which they were made.</summary>
     public List<StepCall> Conditions { get; } = [];
@@ -74,6 +80,40 @@ internal sealed class OpenCalls
             return null;
         }
     }
+
+    /// <summary>The earliest deadline of a child that has not ended, or null if none has a deadline.</summary>
+    public DateTimeOffset? NextChildDeadline
+    {
+        get
+        {
+            while (childDeadlines.TryPeek(out StepCall? call, out DateTimeOffset deadline))
+            {
+                if (!call.HasEnded)
+                {
+                    return deadline;
+                }
+
+                childDeadlines.Dequeue();
+            }
+
+            return null;
+        }
+    }
+
+    public void NoteDeadline(StepCall child, DateTimeOffset? deadline)
+    {
+        if (deadline is { } date)
+        {
+            childDeadlines.Enqueue(child, date);
+        }
+    }
+
+    /// <summary>Returns an open wait or handler that could take the same signal as a new one, or null.</summary>
+    public StepCall? RivalOf(StepCall wait) =>
+        SignalWaits.Find(other =>
+            other.Address.Kind == wait.Address.Kind
+            && (other.IsHandler || wait.IsHandler || other.Address.Key == wait.Address.Key)
+        );
 
     public void Add(StepCall call)
     {

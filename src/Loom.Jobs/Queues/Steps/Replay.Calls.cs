@@ -15,7 +15,6 @@ internal sealed partial class Replay
     /// </summary>
     public const int MaxMebibytes = 256;
 
-    private readonly List<StepCall> undoneByRace = [];
     private readonly HashSet<string> names = [];
     private int refusedCalls;
     private bool isInCallback;
@@ -25,12 +24,6 @@ internal sealed partial class Replay
     /// may have been a refund, so a person must look at the job.
     /// </summary>
     public string? Refusal { get; private set; }
-
-    /// <summary>
-    /// The error for the first step that has got another input than the recorded one, or null if none has. The replay
-    /// continues after it, so that the job can be undone with the recorded inputs. But no new work may start.
-    /// </summary>
-    public WorkflowFaultException? ChangedInput { get; private set; }
 
     /// <summary>
     /// Returns whether the calling code may use its job now. If it is not the workflow's code on its scheduler, this
@@ -133,10 +126,10 @@ internal sealed partial class Replay
             return;
         }
 
-        call.Read =
-            typeof(T) == typeof(NoResult)
-                ? static _ => null
-                : bytes => JobValues.ReadRequired<T>($"The value of the {call.Subject}", bytes, Job.Json);
+        call.HasResult = typeof(T) != typeof(NoResult);
+        call.Read = call.HasResult
+            ? bytes => JobValues.ReadRequired<T>($"The value of the {call.Subject}", bytes, Job.Json)
+            : static _ => null;
         byKey.Add(call.Key, call);
         call.Number = byKey.Count;
         call.After = Delivered;
@@ -146,7 +139,7 @@ internal sealed partial class Replay
         Open.Add(call);
         if (unasked.Remove(call.Key))
         {
-            CheckAgainst(call, Entries.Find(call.Key)!);
+            call.KeepInputOf(Entries.Find(call.Key)!);
         }
 
         Examine(call);
@@ -166,27 +159,6 @@ internal sealed partial class Replay
         Refusal ??= refusal.Message;
     }
 
-    /// <summary>Checks a call against the entry that an earlier run has recorded for it.</summary>
-    private void CheckAgainst(StepCall call, StepRecord recorded)
-    {
-        if (recorded.IsLost)
-        {
-            undoneByRace.Add(call);
-        }
-
-        // A step that has failed and owes no undo may get another input, since its old one may be why it has failed.
-        bool isVoid = recorded is { State: JobState.Dead or JobState.Cancelled, AwaitsUndo: false };
-        if (call.Input is { } input && recorded.HasInput && !isVoid)
-        {
-            if (!input.Matches(recorded.Input))
-            {
-                ChangedInput ??= WorkflowFaults.ChangedInput(call.Name);
-            }
-
-            input.Bytes = recorded.Input;
-        }
-    }
-
     private WorkflowFaultException? MistakeIn(StepCall call)
     {
         if (!call.IsBookkeeping && !names.Add(call.Name))
@@ -194,12 +166,11 @@ internal sealed partial class Replay
             return WorkflowFaults.NameUsedTwice(call.Name);
         }
 
-        if (
-            call.SignalKind is { } kind
-            && Open.SignalWaits.Exists(other => other.SignalKind == kind && (other.IsHandler || call.IsHandler))
-        )
+        if (call.Kind == JobStepKind.Signal && Open.RivalOf(call) is { } rival)
         {
-            return WorkflowFaults.TwoReceivers(kind);
+            return rival.IsHandler || call.IsHandler
+                ? WorkflowFaults.TwoReceivers(call.Address.Kind)
+                : WorkflowFaults.TwoWaits(call.Address);
         }
 
         // A clean-up may exceed the size limit, so that a job which has reached it can still be cancelled.

@@ -12,31 +12,42 @@ internal sealed partial class Replay
     public bool HasDroppedOpenCall =>
         unasked.Any(key => Entries.Find(key) is { HasEnded: false } entry && IsDroppedHere(entry));
 
-    /// <summary>Returns the error for a job that a newer version of the workflow has run, and otherwise null.</summary>
+    /// <summary>
+    /// Returns the error for a job that has taken the path of a newer version of the workflow, and otherwise null. A job
+    /// that a newer version has only run may go on, if this replay makes all its recorded calls (<see cref="Departure"/>).
+    /// </summary>
     public WorkflowFaultException? Outdated()
     {
-        int newest = Math.Max(Entries.Version, Job.Record.MinVersion);
+        int newest = Math.Max(Entries.MinVersion, Job.Record.MinVersion);
         return newest > Version ? WorkflowFaults.NewerVersion(newest, Version) : null;
     }
 
     /// <summary>
+    /// The recorded ends of stops and clean-ups that this replay has not come to, because a retry has withdrawn the
+    /// failure behind them. If the workflow came there again, they would let it continue too early.
+    /// </summary>
+    public IEnumerable<StepRecord> StaleBookkeeping =>
+        Unasked.Where(entry => entry is { IsBookkeeping: true, HasEnded: true });
+
+    private IEnumerable<StepRecord> Unasked => unasked.Select(key => Entries.Find(key)!);
+
+    /// <summary>
     /// Returns why the workflow does not follow its journal, or null if it does. It must have made or dropped each
-    /// recorded call, and each call that a race has undone must have lost again.
+    /// recorded call.
     /// </summary>
     public WorkflowFaultException? Departure()
     {
-        IEnumerable<StepRecord> missed = unasked
-            .Select(key => Entries.Find(key)!)
-            .Where(entry => !entry.IsBookkeeping && !dropped.Contains(entry.Name));
-        if (missed.MinBy(entry => (entry.After, entry.Key)) is { } first)
+        StepRecord? missed = Unasked
+            .Where(entry => entry is { IsBookkeeping: false, IsLeftOver: false } && !dropped.Contains(entry.Name))
+            .MinBy(entry => (entry.After, entry.Key));
+        if (missed is null)
         {
-            return WorkflowFaults.Departs(first, Open.All.FirstOrDefault(call => Entries.Find(call.Key) is null));
+            return null;
         }
 
-        // The end of a child that is held back may be what has decided the race.
-        return HeldBack is null && undoneByRace.Find(call => !call.Branch.IsLost) is { } undone
-            ? WorkflowFaults.OtherWinner(undone)
-            : null;
+        return missed.Version > Version
+            ? WorkflowFaults.NewerVersion(missed.Version, Version)
+            : WorkflowFaults.Departs(missed, Open.All.FirstOrDefault(call => Entries.Find(call.Key) is null));
     }
 
     /// <summary>
@@ -60,6 +71,23 @@ internal sealed partial class Replay
 
         bool isWhereWorkerDied = Job.Record.LostVersion > 0 && Delivered.Revision < Job.Held?.Fence.Revision.Number;
         return isWhereWorkerDied ? Job.Record.LostVersion : Version;
+    }
+
+    /// <summary>
+    /// Lets an open wait keep the later end that a newer version has given it. Otherwise a rollback would time out, at
+    /// once, the jobs that have waited longer than the older version allows.
+    /// </summary>
+    private void KeepLaterEnd(StepCall call, StepRecord? recorded)
+    {
+        if (call.HasEffects || recorded is not { State: JobState.Waiting, DueAt: { } end })
+        {
+            return;
+        }
+
+        if (recorded.WrittenBy > Version && end - recorded.StartedAt > call.Delay)
+        {
+            call.Delay = end - recorded.StartedAt;
+        }
     }
 
     private bool IsDroppedHere(StepRecord entry) => dropped.Contains(entry.Name) && entry.After == Delivered;

@@ -43,10 +43,12 @@ internal sealed partial class Replay
         )
     );
 
+    // The last entry that the workflow has received before it ended, for each Branch.CleanUpDepth.
+    private readonly Dictionary<int, StepRecord> lastReceived = [];
+
     private int changesSeen;
     private int turns;
     private volatile int runningTurn;
-    private StepRecord? lastReceived;
     private Task? running;
     private volatile StepCall? lastCall;
     private volatile Exception? fault;
@@ -77,12 +79,6 @@ internal sealed partial class Replay
     public OpenCalls Open { get; } = new();
 
     public Branching Branches { get; }
-
-    /// <summary>
-    /// The journal keys of the recorded failures, and of the cancel, that a retry of the job has withdrawn. The
-    /// workflow does not receive them, so the failed steps, waits and children run again.
-    /// </summary>
-    public HashSet<string> TakenBack { get; init; } = [];
 
     /// <summary>
     /// The position, in the order of the job's recorded results, of the last result or failure that the workflow has
@@ -186,9 +182,10 @@ internal sealed partial class Replay
 
     /// <summary>
     /// Returns the journal entry of the call whose failure has caused an exception of the workflow, or null if there
-    /// is none. An exception of the workflow's own counts as its reaction to a failure or a timeout just before.
+    /// is none. An exception of the workflow's own counts as its reaction to a failure or a timeout just before,
+    /// even if a clean-up within <paramref name="scope"/> has run in between.
     /// </summary>
-    public StepRecord? EntryOf(Exception thrown)
+    public StepRecord? EntryOf(Exception thrown, Branch scope)
     {
         for (Exception? one = thrown; one is not null; one = one.InnerException)
         {
@@ -198,17 +195,11 @@ internal sealed partial class Replay
             }
         }
 
-        return lastReceived is { State: JobState.Dead } or { Kind: JobStepKind.Condition } ? lastReceived : null;
+        StepRecord? last = lastReceived.GetValueOrDefault(scope.CleanUpDepth);
+        return last is { State: JobState.Dead } or { Kind: JobStepKind.Condition } ? last : null;
     }
 
     public StepCall? Find(StepRecord entry) => byKey.GetValueOrDefault(entry.Key);
-
-    /// <summary>
-    /// Returns whether a journal entry has a result or a failure to deliver to the workflow. A failure that a retry of
-    /// the job has withdrawn does not count.
-    /// </summary>
-    public bool IsEnd(StepRecord entry) =>
-        entry.HasEnded && !(TakenBack.Contains(entry.Key) && entry.Round < Job.Record.Round);
 
     /// <summary>
     /// Queues the result of a step, a wait or a child for delivery to the workflow, if the journal has one. Otherwise
@@ -226,13 +217,15 @@ internal sealed partial class Replay
             return;
         }
 
-        if (Entries.Find(call.Key) is { } entry && IsEnd(entry))
+        StepRecord? entry = Entries.Find(call.Key);
+        if (entry is { HasEnded: true })
         {
             call.HasEnded = true;
             ended.Enqueue(entry, entry);
         }
         else
         {
+            KeepLaterEnd(call, entry);
             Open.ToExamine.Enqueue(call);
         }
     }
@@ -295,7 +288,7 @@ internal sealed partial class Replay
         StepRecord entry = Entries.Find(key)!;
         if (entry.Kind == JobStepKind.Cancel)
         {
-            if (IsEnd(entry))
+            if (entry.HasEnded)
             {
                 ended.Enqueue(entry, entry);
             }
@@ -303,7 +296,7 @@ internal sealed partial class Replay
         else if (Find(entry) is { } call)
         {
             // While this replay was cached, another worker may have recorded the call.
-            CheckAgainst(call, entry);
+            call.KeepInputOf(entry);
             Examine(call);
         }
         else
@@ -366,9 +359,9 @@ internal sealed partial class Replay
             Now = endedAt;
         }
 
-        if (!entry.IsBookkeeping)
+        if (!entry.IsBookkeeping && Thrown is null)
         {
-            lastReceived = entry;
+            lastReceived[call?.Branch.CleanUpDepth ?? 0] = entry;
         }
 
         if (call is null)

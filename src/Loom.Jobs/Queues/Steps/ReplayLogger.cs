@@ -10,7 +10,7 @@ internal sealed class ReplayLogger(Replay replay, ILogger inner) : ILogger
 {
     /// <summary>Whether the workflow has already run to its end, and is replayed only for its undos.</summary>
     private bool HasEndedBefore =>
-        replay.Entries.HasBegunUndo || (replay.Job.Record.EndsAs == JobState.Dead && replay.CancelledAt is null);
+        replay.Entries.Undone is not null || (replay.Job.Record.EndsAs == JobState.Dead && replay.CancelledAt is null);
 
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => inner.BeginScope(state);

@@ -10,7 +10,6 @@ internal sealed class RunningCalls(HeldJob held, Journal journal)
     private readonly Lock gate = new();
     private readonly Queue<(StepCall Call, Exception? Failure)> finished = [];
     private readonly HashSet<StepCall> calls = [];
-    private readonly HashSet<CancellationTokenSource> interrupted = [];
 
     public bool IsActive => calls.Count > 0;
 
@@ -23,7 +22,9 @@ internal sealed class RunningCalls(HeldJob held, Journal journal)
     /// </summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>Whether work for a clean-up or for the undo of a race is running, which a cancel must not interrupt.</summary>
+    /// <summary>
+    /// Whether work for a clean-up or for the stop of a branch is running, which a cancel must not interrupt.
+    /// </summary>
     public bool OutlastsCancel => calls.Any(call => call.OutlastsCancel);
 
     public void Begin(StepCall call, Func<Task> work)
@@ -36,22 +37,23 @@ internal sealed class RunningCalls(HeldJob held, Journal journal)
     public void BeginStep(StepCall step, StepRecord entry, StepRunner runner)
     {
         Steps++;
-        step.Interruption = CancellationTokenSource.CreateLinkedTokenSource(held.Token);
+        step.Interruption = CancellationTokenSource.CreateLinkedTokenSource(runner.TokenFor(step));
         Begin(step, () => runner.StepAsync(step, entry, step.Interruption.Token));
     }
 
     /// <summary>
-    /// Cancels the token of a step if it is running. An interrupted step has no result, so one whose undo needs the
-    /// result gets the drain timeout to finish.
+    /// Cancels the token of a step if it is running. An interrupted step has no result and an unknown outcome. So one whose
+    /// undo needs the result, or that may run at most once, gets the drain timeout to finish.
     /// </summary>
     public void Interrupt(StepCall step)
     {
-        if (step.Interruption is not { } source || !interrupted.Add(source))
+        if (step.Interruption is not { } source || step.IsInterrupted)
         {
             return;
         }
 
-        if (step.UndoNeedsResult)
+        step.IsInterrupted = true;
+        if (step.UndoNeedsResult || step.CountedAttempts(held.Record) == 1)
         {
             source.CancelAfter(held.Worker.Options.DrainTimeout);
         }
@@ -81,7 +83,7 @@ internal sealed class RunningCalls(HeldJob held, Journal journal)
             if (call.Interruption is { } source)
             {
                 Steps--;
-                interrupted.Remove(source);
+                call.IsInterrupted = false;
                 source.Dispose();
                 call.Interruption = null;
             }

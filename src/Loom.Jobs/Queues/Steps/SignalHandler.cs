@@ -17,7 +17,7 @@ internal sealed class SignalHandler<T>(Replay replay, string kind, Func<string, 
             wait = new StepCall(JobStepKind.Signal, numbered(kind))
             {
                 Delay = JobRecord.LongestWait,
-                SignalKind = kind,
+                Address = new(kind, Key: null),
                 IsHandler = true,
                 End = Receive,
             };

@@ -26,10 +26,10 @@ internal sealed class StepCall(JobStepKind kind, string name)
     public StepOptions Options { get; init; } = StepOptions.Default;
 
     /// <summary>The length of a delay, or the timeout of a wait for a signal.</summary>
-    public TimeSpan Delay { get; init; }
+    public TimeSpan Delay { get; set; }
 
-    /// <summary>The kind of signal that the call waits for, or null if it is not such a wait.</summary>
-    public string? SignalKind { get; init; }
+    /// <summary>The signals that a call of the kind Signal waits for. A handler ignores the key.</summary>
+    public SignalAddress Address { get; init; }
 
     /// <summary>Runs the step's function, and returns a function that serializes its result.</summary>
     public Func<CancellationToken, Task<Func<byte[]>>>? Run { get; init; }
@@ -43,6 +43,9 @@ internal sealed class StepCall(JobStepKind kind, string name)
     public bool UndoNeedsResult { get; init; }
 
     public (string Queue, NewJob Job) Child { get; init; }
+
+    /// <summary>Whether the workflow gets a value from this call.</summary>
+    public bool HasResult { get; set; }
 
     /// <summary>Deserializes a stored result to the type that the workflow expects.</summary>
     public Func<ReadOnlyMemory<byte>, object?> Read { get; set; } = null!;
@@ -92,6 +95,9 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// <summary>Cancels the token of this step's running attempt. It is null while no attempt runs.</summary>
     public CancellationTokenSource? Interruption { get; set; }
 
+    /// <summary>Whether the running attempt is being interrupted because its branch or its job was stopped.</summary>
+    public bool IsInterrupted { get; set; }
+
     /// <summary>The branch of the workflow that has made this call.</summary>
     public Branch Branch { get; set; } = null!;
 
@@ -107,7 +113,7 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// <summary>What a call of the kind Condition waits for. Its entry in the journal is only its timeout.</summary>
     public Func<bool>? Condition { get; init; }
 
-    /// <summary>The calls that a call of the kind Stop or Undo must stop or undo.</summary>
+    /// <summary>The calls that a call of the kind Stop must stop and undo.</summary>
     public List<StepCall>? Targets { get; init; }
 
     /// <summary>Why this clean-up, undo or child cannot end without a person, or null if it can.</summary>
@@ -119,6 +125,9 @@ internal sealed class StepCall(JobStepKind kind, string name)
     /// <summary>For a failed clean-up, the entry whose failure has ended it, or null if it has thrown by itself.</summary>
     public StepRecord? FailedEntry { get; init; }
 
+    /// <summary>For a failed clean-up, the branch in which it has run.</summary>
+    public Branch? FailedBranch { get; init; }
+
     /// <summary>Whether this is a step or a child, and not only a wait.</summary>
     public bool HasEffects => kind is JobStepKind.Step or JobStepKind.Child;
 
@@ -127,6 +136,24 @@ internal sealed class StepCall(JobStepKind kind, string name)
 
     /// <summary>Whether this call continues when its job is cancelled.</summary>
     public bool OutlastsCancel => IsBookkeeping || Branch.IsInCleanUp;
+
+    /// <summary>
+    /// Returns how many attempts this step may have if interrupted ones count too, or null if they do not. Each attempt
+    /// of such a step is recorded before it runs.
+    /// </summary>
+    public int? CountedAttempts(JobRecord job) => Options.MaxAttempts ?? (job.MaxAttempts == 1 ? 1 : null);
+
+    /// <summary>
+    /// Takes the input with which an earlier run has begun this step, if its undo is still owed. Further attempts and the
+    /// undo then work on the same thing, whatever this run has passed.
+    /// </summary>
+    public void KeepInputOf(StepRecord recorded)
+    {
+        if (Input is not null && recorded is { HasInput: true, AwaitsUndo: true })
+        {
+            Input.Bytes = recorded.Input;
+        }
+    }
 
     public StepRecord NewEntry(int version, DateTimeOffset startedAt) =>
         new()
@@ -138,8 +165,6 @@ internal sealed class StepCall(JobStepKind kind, string name)
             After = After,
             WorkflowTime = WorkflowTime,
             Version = version,
-            Input = Input?.Bytes ?? default,
-            HasInput = Input is not null,
         };
 }
 

@@ -5,16 +5,13 @@ namespace Loom.Jobs;
 /// The function acts on other systems, and the worker may die at any moment. So a step with an undo is recorded before
 /// it runs, and can be undone even if its end is never recorded (rule J13). The result and the writes of
 /// <c>CommitWithStep</c> are stored in one transaction. An attempt that is interrupted, because its job or its worker
-/// stops, does not count as a failure, unless the step has its own limit of attempts.
+/// stops, does not count as a failure, unless the step has its own limit of attempts (rule J17).
 /// </remarks>
 /// <param name="job">The job under its current claim.</param>
 /// <param name="journal">The job's journal.</param>
 internal sealed class StepRunner(JobContext job, Journal journal)
 {
-    private const int LargeInputBytes = 16 << 10;
-
-    private const string LastAttemptLost =
-        "The last attempt that its MaxAttempts allow was interrupted, so it may or may not have done its work.";
+    private const string Abandoned = "It has ignored its cancelled token, so it may still act, even after its undo.";
 
     private readonly HeldJob held = job.Held;
 
@@ -29,31 +26,37 @@ internal sealed class StepRunner(JobContext job, Journal journal)
     /// <summary>Returns the words by which <see cref="LastError"/> names a step or an undo.</summary>
     public static string FailureOf(string what, string name) => $"of the {what} '{name}' has failed";
 
+    /// <summary>
+    /// Returns the token from which the attempts of a step or of its undo get theirs. The loss of the job does not
+    /// cancel an attempt that no other worker may repeat, because that would only destroy its result.
+    /// </summary>
+    public CancellationToken TokenFor(StepCall? step) =>
+        step?.CountedAttempts(held.Record) == 1 ? held.AtMostOnceToken : held.Token;
+
     /// <summary>Runs one attempt of a step, and records its result, its next attempt or its final failure.</summary>
     /// <param name="call">The step.</param>
     /// <param name="before">The step's entry before this attempt. It may not be stored yet.</param>
     /// <param name="stop">Interrupts the attempt.</param>
     public async Task StepAsync(StepCall call, StepRecord before, CancellationToken stop)
     {
-        if (before.DueAt is null && before.Attempts >= call.Options.MaxAttempts)
-        {
-            await journal.WriteStepAsync(journal.Ended(call, before, LastAttemptLost), null).ConfigureAwait(false);
-            return;
-        }
-
-        bool countsEachRun = call.Options.MaxAttempts is not null;
+        bool countsEachRun = call.CountedAttempts(held.Record) is not null;
+        bool storesInput = call is { Undo: not null, Input: not null };
         StepRecord begun = before with
         {
             DueAt = null,
             Undo = call.Undo is null ? JobUndoState.None : JobUndoState.Possible,
             Attempts = before.Attempts + (countsEachRun ? 1 : 0),
+            IsLastAttempt = before.Attempts + 1 >= call.CountedAttempts(held.Record),
+            Input = storesInput ? call.Input!.Bytes : default,
+            HasInput = storesInput,
         };
         StepAttempt attempt = new(job, journal, begun, isUndo: false) { Timeout = call.Options.Timeout };
 
-        // Record the step before it runs if the worker's death must not hide that: the attempt counts, or the step has
-        // an undo. And if the store may refuse the entry, that must happen before the work is done.
-        bool mayBeRefused = journal.IsShortOfSpace || begun.Input.Length > LargeInputBytes;
-        if (countsEachRun || ((call.Undo is not null || mayBeRefused) && !journal.Shows(begun)))
+        // Record the step before it runs if the worker's death must not hide that: the attempt counts, the step has an
+        // undo, or the job has taken the path of a newer version. And if the store may refuse the entry, that must happen
+        // before the work is done.
+        bool mustShow = call.Undo is not null || journal.IsShortOfSpace;
+        if (countsEachRun || journal.Entries.HasUnrecordedVersion || (mustShow && !journal.Shows(begun)))
         {
             await journal.WriteStepAsync(begun, null).ConfigureAwait(false);
         }
@@ -64,9 +67,18 @@ internal sealed class StepRunner(JobContext job, Journal journal)
         {
             await AttemptAsync(attempt, call, RunAsync, Failed, stop).ConfigureAwait(false);
         }
-        catch (Exception) when (stop.IsCancellationRequested && (held.IsStopped || call.IsWithdrawn) && !held.IsLost)
+        catch (Exception) when (stop.IsCancellationRequested && call.IsInterrupted && !held.IsLost)
         {
-            if (call.UndoNeedsResult && !attempt.WasAbandoned)
+            // Even a step that was interrupted at once gets an entry, so that it is reported (rule J18).
+            if (attempt.WasAbandoned && !call.Options.MayStayUnfinished)
+            {
+                // An undo that needs the result would run the step again, beside the attempt that still runs.
+                JobUndoState undo = call.UndoNeedsResult ? JobUndoState.None : begun.Undo;
+                await journal
+                    .WriteStepAsync(attempt.Begun with { Undo = undo, Unfinished = Abandoned }, null)
+                    .ConfigureAwait(false);
+            }
+            else if (call.UndoNeedsResult || !journal.Shows(begun))
             {
                 await journal.WriteStepAsync(Unfinished(), null).ConfigureAwait(false);
             }
@@ -87,6 +99,14 @@ internal sealed class StepRunner(JobContext job, Journal journal)
 
         StepRecord Failed(Exception exception)
         {
+            bool isOnlyAttempt = call.CountedAttempts(held.Record) == 1 && !call.Options.MayStayUnfinished;
+            if (isOnlyAttempt && (result is not null || UnknownOutcomeException.IsTimeout(exception)))
+            {
+                // To count this as a failure would undo the job, although the step has or may have done its work.
+                string what = result is null ? "has got no answer" : "has returned, but its own writes have failed";
+                throw new UnknownOutcomeException(call, what, exception);
+            }
+
             StepRecord entry = Unfinished() with
             {
                 Attempts = attempt.HasProgressed ? 1 : before.Attempts + 1,
@@ -129,6 +149,7 @@ internal sealed class StepRunner(JobContext job, Journal journal)
     {
         bool hasResult = entry.State == JobState.Done || entry.HasLateResult;
         bool needsRun = !hasResult && call is { UndoNeedsResult: true };
+        int? counted = call?.CountedAttempts(held.Record);
         StepRecord begun = entry with
         {
             Undo = JobUndoState.Running,
@@ -138,10 +159,17 @@ internal sealed class StepRunner(JobContext job, Journal journal)
             Progress = entry.Undo == JobUndoState.Possible && !needsRun ? default : entry.Progress,
         };
         object? result = hasResult ? call?.Read(entry.Result) : null;
-        StepAttempt attempt = new(job, journal, begun, isUndo: !needsRun) { Timeout = call?.Options.Timeout };
+        StepRecord started = counted is null ? begun : begun with { UndoAttempts = begun.UndoAttempts + 1 };
+        StepAttempt attempt = new(job, journal, started, isUndo: !needsRun) { Timeout = call?.Options.Timeout };
         try
         {
-            await AttemptAsync(attempt, call, needsRun ? RunAgainAsync : RunAsync, Failed, held.Token)
+            RequireAttemptLeft(entry, counted, needsRun);
+            if (counted is not null)
+            {
+                await journal.WriteStepAsync(started, null).ConfigureAwait(false);
+            }
+
+            await AttemptAsync(attempt, call, needsRun ? RunAgainAsync : RunAsync, Failed, TokenFor(call))
                 .ConfigureAwait(false);
         }
         catch (WorkflowFaultException mistake)
@@ -171,18 +199,7 @@ internal sealed class StepRunner(JobContext job, Journal journal)
 
         async Task<Func<StepRecord>> RunAgainAsync(CancellationToken token)
         {
-            if (
-                entry.Attempts >= call!.Options.MaxAttempts
-                && entry.Undo != JobUndoState.Failed
-                && entry.UndoAttempts == 0
-            )
-            {
-                throw new WorkflowFaultException(
-                    $"{LastAttemptLost} Its undo needs its result, so a retry runs the step again first."
-                );
-            }
-
-            Func<byte[]> value = await call.Run!(token).ConfigureAwait(false);
+            Func<byte[]> value = await call!.Run!(token).ConfigureAwait(false);
 
             // Only the undo gets this result. The workflow has received a failure or the cancel for this step, and must
             // receive the same in each replay.
@@ -218,6 +235,25 @@ internal sealed class StepRunner(JobContext job, Journal journal)
     }
 
     /// <summary>
+    /// Throws if the undo, or the step whose result it needs, has used its last attempt without a recorded end. That
+    /// counts as a failed undo, so it runs again only if a person retries the job.
+    /// </summary>
+    private static void RequireAttemptLeft(StepRecord entry, int? counted, bool needsRun)
+    {
+        if (entry is { Undo: JobUndoState.Running, DueAt: null } && entry.UndoAttempts >= counted)
+        {
+            throw new WorkflowFaultException(JobRecord.LastAttemptLost);
+        }
+
+        if (needsRun && entry is { Undo: JobUndoState.Possible, UndoAttempts: 0 } && entry.Attempts >= counted)
+        {
+            throw new WorkflowFaultException(
+                $"{JobRecord.LastAttemptLost} Its undo needs its result, so a retry runs the step again first."
+            );
+        }
+    }
+
+    /// <summary>
     /// Runs the function of a step or an undo, and records its success or its failure in the job's journal. If the
     /// attempt is interrupted, this throws and records neither, because that does not count as a failure.
     /// </summary>
@@ -229,16 +265,19 @@ internal sealed class StepRunner(JobContext job, Journal journal)
         CancellationToken stop
     )
     {
+        bool isCounted = call?.CountedAttempts(held.Record) is not null;
+        held.AwaitsLateResult |= isCounted;
         bool isUsersFault = true;
         try
         {
             Func<StepRecord> record = await attempt.RunAsync(function, call?.Context, stop).ConfigureAwait(false);
             isUsersFault = attempt.Commit is not null;
-            await RecordAsync(attempt, record).ConfigureAwait(false);
+            await RecordAsync(attempt, record, attempt.Commit, isCounted).ConfigureAwait(false);
         }
         catch (Exception exception) when (isUsersFault && Counts(exception, stop))
         {
-            await journal.WriteStepAsync(failed(exception), null).ConfigureAwait(false);
+            StepRecord failure = failed(exception);
+            await RecordAsync(attempt, () => failure, commit: null, isCounted).ConfigureAwait(false);
         }
         finally
         {
@@ -251,20 +290,35 @@ internal sealed class StepRunner(JobContext job, Journal journal)
         }
     }
 
-    private async Task RecordAsync(StepAttempt attempt, Func<StepRecord> record)
+    /// <summary>
+    /// Records the end of an attempt. If this worker has lost the job, it tries to keep that end all the same.
+    /// </summary>
+    /// <exception cref="FenceLostException">The job is lost, whether or not the end was kept.</exception>
+    private async Task RecordAsync(
+        StepAttempt attempt,
+        Func<StepRecord> record,
+        Func<LoomTransaction, Task>? commit,
+        bool isCounted
+    )
     {
         StepRecord? done = null;
         try
         {
             done = record();
-            await journal.WriteStepAsync(done, attempt.Commit).ConfigureAwait(false);
+            await journal.WriteStepAsync(done, commit).ConfigureAwait(false);
+        }
+        catch (FenceLostException) when (held.IsLost && done is not null)
+        {
+            LateStepEnd late = new(held, journal.AsLate(done), isCounted);
+            await job.CommitAsync(commit, late.SendAsync, CancellationToken.None).ConfigureAwait(false);
+            throw;
         }
         catch (Exception refusal)
             when ((done is null || refusal is LoomException) && JobValues.WhyNotStored(refusal) is { } why)
         {
             string values = attempt.Begun.HasInput ? "result, with its input," : "result";
             throw WorkflowFaults.NotStored(
-                $"The step '{attempt.Name}' has run, and runs again when the job continues. Its {values}",
+                $"The step '{attempt.Name}' has run, and counts as interrupted when the job continues. Its {values}",
                 why
             );
         }
@@ -278,6 +332,7 @@ internal sealed class StepRunner(JobContext job, Journal journal)
         !stop.IsCancellationRequested
         && !job.WorkerStop.IsCancellationRequested
         && exception is not (WorkflowFaultException or JournalFullException)
+        && !(exception is FenceLostException && held.IsLost)
         && !JobValues.IsForOtherVersion(exception);
 
     private (string Error, DateTimeOffset? RetryAt) NoteFailure(
@@ -298,6 +353,6 @@ internal sealed class StepRunner(JobContext job, Journal journal)
             exception is JobFailedException { InnerException: null } ? exception.Message : exception.ToString()
         );
         LastError = $"Attempt {number} {FailureOf(what, attempt.Name)}: {error}";
-        return (error, held.Worker.RetryAt(info, exception));
+        return (error, held.Worker.RetryAt(info, held.Record, exception));
     }
 }

@@ -14,6 +14,7 @@ internal sealed partial class StepWork
     {
         if (stored?.State == JobState.Waiting)
         {
+            replay.Open.NoteDeadline(call, stored.ChildRecord().DeadlineAt);
             return;
         }
 
@@ -21,7 +22,7 @@ internal sealed partial class StepWork
         int roundOfRetry = isHeld || call.OutlastsCancel ? held.Record.RetryRound : held.Record.Revival;
         if (stored is null or { State: JobState.Cancelled } || stored.Round < roundOfRetry || IsSkipped(call, stored))
         {
-            BeginChild(call, EntryToContinue(replay, call, now), stored);
+            BeginChild(replay, call, EntryToContinue(replay, call, now), stored);
         }
         else if (isHeld)
         {
@@ -47,14 +48,14 @@ internal sealed partial class StepWork
             {
                 SkipsUndoBefore = last.Round + 1,
             }
-            : JobWrites.Revive(last, now);
+            : last.Retried(now, held.Record.IgnoresCleanUp);
     }
 
     /// <summary>
     /// Starts to enqueue a child. If the child has <paramref name="failed"/> before and the job was retried, the child
-    /// continues after its finished steps, or starts from the top if it was undone.
+    /// continues after its finished steps. If those were undone, its own worker refuses that, and it fails again.
     /// </summary>
-    private void BeginChild(StepCall call, StepRecord fresh, StepRecord? failed)
+    private void BeginChild(Replay replay, StepCall call, StepRecord fresh, StepRecord? failed)
     {
         (string queue, NewJob first) = call.Child;
         JobRecord child = first.Record with { StopKeys = call.OutlastsCancel ? null : held.StopKeysOfChildren };
@@ -62,12 +63,12 @@ internal sealed partial class StepWork
         if (failed is not null)
         {
             journal.RequireCalled(failed, call);
-            JobRecord last = failed.ChildRecord() with { IsUndone = failed.Undo == JobUndoState.Done };
             queue = failed.Queue!;
-            child = Revived(call, failed, last);
-            writes = JobWrites.DropsOfRestart(held.Keys, last, child);
+            child = Revived(call, failed, failed.ChildRecord());
+            writes = [];
         }
 
+        replay.Open.NoteDeadline(call, child.DeadlineAt);
         Task before = child.OrderKey is null ? Task.CompletedTask : lastOrdered;
         running.Begin(call, StartEnqueue);
 

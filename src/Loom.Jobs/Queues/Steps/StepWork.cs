@@ -69,6 +69,7 @@ internal sealed partial class StepWork(JobContext job, Journal journal, StepRunn
         }
 
         endingWaits.RemoveAll(static wait => !wait.Call.IsBusy);
+        endingSleeps.RemoveWhere(static sleep => sleep.HasEnded);
         EndSleeps(replay, now);
         if (replay.Open.SignalWaits.Count > 0)
         {
@@ -81,18 +82,6 @@ internal sealed partial class StepWork(JobContext job, Journal journal, StepRunn
             Branches.BeginDue(replay, now);
         }
     }
-
-    /// <summary>
-    /// Returns whether an open wait may be able to take a signal that was stored before a revision. A child writes its
-    /// own end, which would otherwise overtake each signal that a late worker has not recorded yet.
-    /// </summary>
-    public bool MayHaveSignalBefore(Replay replay, long revision) =>
-        replay.Open.SignalWaits.Count > 0
-        && !replay.Open.SignalWaits.Exists(static call => call.HasEnded || call.Writing is not null)
-        && (
-            !Mailbox.HasRead(revision)
-            || Mailbox.FindFirst(WaitsOf(replay, held.Store.Time.GetUtcNow()))?.Signal.Revision < revision
-        );
 
     /// <summary>
     /// Starts the steps that are due. A step waits for the signals and timers that came before it, because one of them
@@ -132,7 +121,9 @@ internal sealed partial class StepWork(JobContext job, Journal journal, StepRunn
         if (call is { IsBusy: false, Kind: not JobStepKind.Child } && OpenEntry(call) is { } entry)
         {
             StepOrder next = replay.Delivered with { Sequence = replay.Delivered.Sequence + 1 };
-            running.Begin(call, () => journal.WithdrawAsync(entry with { Order = next, EndedAt = now }));
+            running.Begin(call, () =>
+                journal.WriteStepAsync(entry.Withdrawn() with { Order = next, EndedAt = now }, null)
+            );
         }
     }
 
@@ -158,13 +149,18 @@ internal sealed partial class StepWork(JobContext job, Journal journal, StepRunn
 
         bool isRetried =
             stored.State != JobState.Waiting || (call.Kind == JobStepKind.Step && stored.Round < held.Record.Round);
-        return isRetried
-            ? call.NewEntry(stored.Version, now) with
-            {
-                ModRevision = stored.ModRevision,
-                Progress = stored.Progress,
-            }
-            : stored;
+        if (!isRetried)
+        {
+            return stored;
+        }
+
+        bool wasUndone = stored.Undo is not (JobUndoState.None or JobUndoState.Possible);
+        return call.NewEntry(stored.Version, now) with
+        {
+            ModRevision = stored.ModRevision,
+            Progress = wasUndone ? default : stored.Progress,
+            Reruns = stored.Reruns + (wasUndone ? 1 : 0),
+        };
     }
 
     /// <summary>
@@ -215,6 +211,7 @@ internal sealed partial class StepWork(JobContext job, Journal journal, StepRunn
         if (!TryWait(replay, call, entry, now))
         {
             dueSleeps.Add((call, entry));
+            endingSleeps.Add(call);
         }
     }
 
@@ -230,7 +227,7 @@ internal sealed partial class StepWork(JobContext job, Journal journal, StepRunn
             return;
         }
 
-        List<(StepCall Call, StepRecord Entry)> waits = WaitsOf(replay, now);
+        List<(StepCall Call, StepRecord Entry)> waits = ReceiversOf(replay, now);
         DateTimeOffset? signal = Mailbox.FindFirst(waits)?.Signal.SentAt;
         DateTimeOffset? timeout = waits.Count == 0 ? null : waits.Min(EndOf);
         bool isServing = IsServingSignal(replay);
@@ -278,72 +275,5 @@ internal sealed partial class StepWork(JobContext job, Journal journal, StepRunn
 
         replay.Open.SetTimer(call, due);
         return true;
-    }
-
-    private static bool IsServingSignal(Replay replay) =>
-        replay.Open.SignalWaits.Exists(static call => call.IsBusy || call.HasEnded);
-
-    private List<(StepCall Call, StepRecord Entry)> WaitsOf(Replay replay, DateTimeOffset now) =>
-        [
-            .. replay
-                .Open.SignalWaits.Where(call =>
-                    !replay.IsFinished || call is { OutlastsCancel: true, IsHandler: false }
-                )
-                .Select(call => (call, EntryToContinue(replay, call, now))),
-        ];
-
-    /// <summary>
-    /// Ends one of the workflow's waits for a signal, with its signal or its timeout. It ends the next only after the
-    /// workflow has received the last, because the workflow may then wait for another kind of signal.
-    /// </summary>
-    private void ServeSignalWaits(Replay replay, DateTimeOffset now)
-    {
-        // A delay that is ending may hold back a second one, which a timeout must not overtake.
-        if (IsServingSignal(replay) || (Mailbox.Count > 0 && endingWaits.Count > 0))
-        {
-            return;
-        }
-
-        List<(StepCall Call, StepRecord Entry)> waits = WaitsOf(replay, now);
-        if (
-            Mailbox.FindFirst(waits) is var (taker, takerEntry, signal)
-            && !waits.Exists(wait => EndOf(wait) < signal.SentAt && EndOf(wait) <= now)
-        )
-        {
-            StepRecord ended = journal.Ended(taker, takerEntry with { Result = signal.Value }, error: null);
-            if (journal.FirstWriting == ended.Order)
-            {
-                // The workflow's time is that of the signal, so a late worker does not move the timeouts that follow.
-                EndWait(taker, signal.SentAt, () =>
-                    Mailbox.TakeAsync(journal, ended with { EndedAt = signal.SentAt }, signal)
-                );
-            }
-            else
-            {
-                // An earlier result is being written. It may win a race against this wait, and the signal would then be
-                // lost.
-                journal.Release(taker);
-            }
-
-            return;
-        }
-
-        foreach ((StepCall call, StepRecord entry) in waits.OrderBy(EndOf))
-        {
-            if (!TryWait(replay, call, entry, now))
-            {
-                StepRecord timedOut = journal.Ended(
-                    call,
-                    entry with
-                    {
-                        Causes = nameof(TimeoutException),
-                    },
-                    $"No signal has come within {call.Delay}. {Mailbox.DescribeUnread()}".TrimEnd()
-                );
-                DateTimeOffset end = EndOf((call, entry));
-                EndWait(call, end, () => journal.WriteAsync(timedOut, Mailbox.HasNothingNewBy(end)));
-                return;
-            }
-        }
     }
 }

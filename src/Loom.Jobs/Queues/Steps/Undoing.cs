@@ -1,8 +1,8 @@
 namespace Loom.Jobs;
 
 /// <summary>
-/// Runs the undos (compensations) of a stopped job whose workflow has ended, or of the losers of a race, in the
-/// reverse order of their steps (rule J13).
+/// Runs the undos (compensations) of a stopped job whose workflow has ended, or of the calls that a race or a fan-out
+/// has interrupted, in the reverse order of their steps (rule J13).
 /// </summary>
 /// <remarks>
 /// <para>An undo is a function, and cannot be stored. So the workflow is replayed first, and the undos come from its
@@ -22,6 +22,9 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
 
     // The key of the one undo that a caller has asked to skip.
     private string? skipped;
+
+    // Whether these are the undos of a race or a fan-out, after which the workflow continues.
+    private bool isForStop;
 
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
 
@@ -49,18 +52,14 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
         return await RunAsync(all, due).ConfigureAwait(false);
     }
 
-    /// <summary>Runs the undos of the calls that the losers of a race have made.</summary>
+    /// <summary>Runs the undos of the calls that were open when a race or a fan-out stopped their branches.</summary>
     /// <returns>Why some have not run, or null if all are done.</returns>
-    public Task<UndoHalt?> UndoLosersAsync(StepCall race)
+    public Task<UndoHalt?> UndoInterruptedAsync(StepCall stop)
     {
-        List<StepRecord> all =
-        [
-            .. race.Targets!.Select(call => journal.Entries.Find(call.Key))
-                .OfType<StepRecord>()
-                .Select(entry => entry with { IsLost = true }),
-        ];
+        isForStop = true;
+        List<StepRecord> all = [.. stop.Targets!.Select(call => journal.Entries.Find(call.Key)).OfType<StepRecord>()];
         Queue<StepRecord> due = LastFirst(all);
-        if (journal.IsSkipped(journal.Entries.Find(race.Key)))
+        if (journal.IsSkipped(journal.Entries.Find(stop.Key)))
         {
             skipped = due.FirstOrDefault(entry =>
                 entry.Undo == JobUndoState.Failed && entry.Round < held.Record.SkipsUndoBefore
@@ -126,7 +125,7 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
     /// </summary>
     private async Task<UndoHalt?> UndoFirstAsync(Queue<StepRecord> due)
     {
-        StepRecord entry = journal.Entries.Find(due.Peek().Key)! with { IsLost = due.Peek().IsLost };
+        StepRecord entry = ToUndo(journal.Entries.Find(due.Peek().Key)!);
         if (!entry.AwaitsUndo)
         {
             due.Dequeue();
@@ -139,7 +138,7 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
         {
             foreach (StepRecord[] some in SideBySide(due).Chunk(SharedEntries.MostInEntry))
             {
-                await Task.WhenAll(some.Select(UndoChildAsync)).ConfigureAwait(false);
+                await Task.WhenAll(some.Select(ToUndo).Select(UndoChildAsync)).ConfigureAwait(false);
             }
 
             return new UndoHalt("the undo of its children");
@@ -166,12 +165,25 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
         return null;
     }
 
+    /// <summary>
+    /// Returns an entry as its undo stores it. A call that a stop has interrupted is withdrawn with its undo, so that no
+    /// replay ever receives a result that no longer holds.
+    /// </summary>
+    private StepRecord ToUndo(StepRecord entry) =>
+        isForStop && entry.State != JobState.Cancelled
+            ? entry with
+            {
+                State = JobState.Cancelled,
+                HasLateResult = entry.HasLateResult || entry.State == JobState.Done,
+            }
+            : entry;
+
     private bool HasFailed(StepRecord entry) =>
         entry.Undo == JobUndoState.Failed && (entry.Round == held.Record.Round || AwaitsRetry(entry));
 
     /// <summary>Returns whether the job runs again only for a cancel, or for the skip of something else.</summary>
     private bool AwaitsRetry(StepRecord failed) =>
-        failed.IsLost
+        isForStop
         && failed.Round >= held.Record.RetryRound
         && failed.Key != skipped
         && held.Record.Termination == JobTermination.None;
@@ -192,7 +204,7 @@ internal sealed class Undoing(JobContext job, Journal journal, Func<StepRecord, 
     }
 }
 
-/// <summary>Why the undos of a job or of a race cannot continue now.</summary>
+/// <summary>Why the undos of a job or of a stop cannot continue now.</summary>
 /// <param name="Text">What they wait for, or the error if one has failed.</param>
 /// <param name="Due">When the next attempt of an undo is due, or null if they wait for a child or a person.</param>
 /// <param name="HasFailed">Whether an undo has failed for good.</param>

@@ -15,7 +15,9 @@ internal sealed class WorkflowCompletion(HeldJob held, Replay replay, Mailbox ma
         {
             // The workflow has dropped the call. The job must still wait, because the child's data lies within its own,
             // and would be deleted with it.
-            return RunEnd.Waiting("its children", null, replay.Entries.Revision);
+            DateTimeOffset? deadline = all.Where(entry => entry.IsOpenChild)
+                .Min(entry => entry.ChildRecord().DeadlineAt);
+            return RunEnd.Waiting("its children", null, replay.Entries.Revision, deadline);
         }
 
         if (all.Find(entry => entry is { Kind: JobStepKind.Child, State: JobState.Dead, AwaitsUndo: true }) is { } half)
@@ -26,7 +28,17 @@ internal sealed class WorkflowCompletion(HeldJob held, Replay replay, Mailbox ma
         await mailbox.RefreshAsync().ConfigureAwait(false);
         ReadOnlyMemory<byte>? successor = replay.Context.Successor ?? PayloadForUnreadSignal();
         RunEnd end = successor is { } payload ? Continued(payload) : Completed();
-        return end with { Commit = replay.Context.Completion };
+        end = end.Reporting(UnfinishedSteps.Describe(all, replay));
+        if (successor is not null)
+        {
+            // The journal is deleted now, so the report becomes that of an earlier run.
+            end = end.Then(static (record, _) => record.WithReportOf(record));
+        }
+
+        return end with
+        {
+            Commit = replay.Context.Completion,
+        };
     }
 
     /// <summary>
@@ -47,7 +59,7 @@ internal sealed class WorkflowCompletion(HeldJob held, Replay replay, Mailbox ma
             starting.SentAt <= began
             && starting.Payload.Span.SequenceEqual(replay.Job.Payload.Span)
             && !all.Exists(entry => entry is { Kind: JobStepKind.Signal, State: JobState.Done });
-        return wouldRepeat ? throw WorkflowFaults.StartingSignalUnread(starting.Kind) : starting.Payload;
+        return wouldRepeat ? throw WorkflowFaults.StartingSignalUnread(starting.Address) : starting.Payload;
     }
 
     /// <remarks>

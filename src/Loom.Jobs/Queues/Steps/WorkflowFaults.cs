@@ -31,29 +31,33 @@ internal static class WorkflowFaults
             $"The workflow has used the name '{name}' twice. Each step, wait and child needs its own. In a loop, put the number into the name."
         );
 
-    public static WorkflowFaultException Departs(StepRecord missed, StepCall? instead) =>
-        new(
-            $"An earlier run has recorded the {missed.Subject}, and this run "
-                + (instead is null ? "does not come to it. " : $"asks for the {instead.Subject} in its place. ")
-                + "If that was the clean-up after a bug which is fixed now, the job must not go on: end it with TerminateAsync. "
+    public static WorkflowFaultException Departs(StepRecord missed, StepCall? instead)
+    {
+        string what = instead is null
+            ? "does not come to it. "
+            : $"asks for the {instead.Subject} in its place. If you have renamed it, restore the name '{missed.Name}', because under a new name it would run a second time. ";
+        string ifRemoved = missed.AwaitsUndo
+            ? "If this version has removed it, put it back with its undo under !job.IsVersionAtLeast. "
+            : $"If this version has removed it, and no other call does its work, call job.DropStep(\"{missed.Name}\"). ";
+        return new(
+            $"An earlier run has recorded the {missed.Subject}, and this run {what}"
+                + "If that was a clean-up, after a failure that was retried or a bug that is fixed now, the job must not go on: end it with TerminateAsync. "
                 + "If a branch or a name rests on a time, a random number or a record, read that in a step. "
-                + $"If this version has dropped it, call job.DropStep(\"{missed.Name}\"). "
+                + ifRemoved
                 + "If it has added a call, raise its [JobVersion] and put the call under job.IsVersionAtLeast."
         );
+    }
 
     public static WorkflowFaultException NewerVersion(int stored, int own) =>
         new(
-            $"Version {stored} of the workflow has run this job, and this worker has version {own}. Deploy version {stored} or a later one."
+            $"This job has taken a path that version {stored} of the workflow has added, and this worker has version {own}. Deploy version {stored} or a later one."
         );
 
-    public static WorkflowFaultException OtherWinner(StepCall undone) =>
+    public static WorkflowFaultException UnreadableSignal(SignalRecord signal, UnreadableJobException cause) =>
         new(
-            $"The {undone.Subject} was undone because its branch had lost a race, and in this run it has not lost. Keep the old race under !job.IsVersionAtLeast."
-        );
-
-    public static WorkflowFaultException ChangedInput(string step) =>
-        new(
-            $"The step '{step}' gets another input than an earlier run has recorded. If the input rests on a service, a time or a random number, read that in an earlier step. If this version has changed it, raise its [JobVersion] and keep the old input under !job.IsVersionAtLeast. A cancel undoes the job with the recorded input, but a clean-up waits for your fix."
+            $"The workflow cannot read {signal.Label} for {signal.Address}, so its wait neither goes on nor times out. "
+                + "If the signal is wrong, send the right one, and then drop this one with DropSignalAsync or loom jobs drop-signal. "
+                + $"The right one counts only if it is sent before the wait's timeout. {cause.Message}"
         );
 
     public static WorkflowFaultException CallInStep(string step) =>
@@ -92,6 +96,11 @@ internal static class WorkflowFaults
             $"The signal {kind} has a handler and a second receiver, and only one could get it. Dispose of the result of job.OnSignal first, or use job.WaitUntilAsync for what the handler sets."
         );
 
+    public static WorkflowFaultException TwoWaits(SignalAddress address) =>
+        new(
+            $"Two waits for the signal {address} are open at once, so each could get the signal that is meant for the other. Give each its own key with job.WaitForSignalAsync<T>(timeout, key), and send with new SignalOptions {{ Key = key }}. If any signal will do for either, await one wait after the other."
+        );
+
     public static WorkflowFaultException ContinuesInBranch() =>
         new(
             "The workflow calls job.ContinueAsNewAsync in a race, a fan-out or a clean-up. Call it after that has ended."
@@ -104,9 +113,9 @@ internal static class WorkflowFaults
 
     public static WorkflowFaultException NotStored(string subject, string why) => new($"{subject} {why}");
 
-    public static WorkflowFaultException StartingSignalUnread(string kind) =>
+    public static WorkflowFaultException StartingSignalUnread(SignalAddress address) =>
         new(
-            $"The signal {kind} has started this job, and the workflow has returned without reading any signal. Await job.WaitForSignalAsync for it."
+            $"The signal {address} has started this job, and the workflow has returned without reading any signal. Await job.WaitForSignalAsync with that type and key, or job.WaitUntilAsync for what its handler sets."
         );
 
     public static WorkflowFaultException NoWorkflow() =>

@@ -5,12 +5,6 @@ namespace Loom.Jobs;
 // What a run does for a job that is stopped or retried, or whose clean-up has failed (rule J13).
 internal sealed partial class WorkflowRun
 {
-    // The keys of the failures that this run has tried to take back, so that it tries each only once.
-    private readonly HashSet<string> triedFailures = [];
-
-    // The failure that the state Retrying takes back, or null if it takes back only the cancel.
-    private StepRecord? retried;
-
     /// <summary>Runs a replay as far as it gets, for a caller that can continue even if the workflow blocks.</summary>
     private static Task<bool> AdvanceDespiteBugsAsync(Replay one) =>
         BlockedWorkflow.WatchAsync(Task.Run(() => one.Advance(limit: null)), () => one);
@@ -20,7 +14,7 @@ internal sealed partial class WorkflowRun
         await held.Worker.Queue.StopChildrenAsync(held.Id, Record, held.Token).ConfigureAwait(false);
         if (Record.Termination == JobTermination.WithoutUndo)
         {
-            return EndWith(RunEnd.Undone(isUndone: false));
+            return EndWith(RunEnd.Stopped.Reporting(UnfinishedSteps.Describe(journal.Entries.All, replay: null)));
         }
 
         // A workflow that has thrown may have left open calls behind. They need the cancel too, so that the catch and
@@ -64,10 +58,13 @@ internal sealed partial class WorkflowRun
             }
         }
 
-        // The loser of a race and a child that has undone itself do not count, because they leave the other steps of
-        // the job as they were.
         List<StepRecord> all = journal.Entries.All;
-        RunEnd undone = RunEnd.Undone(all.Exists(entry => entry is { HasBegunUndo: true, IsLost: false }));
+        RetryPlan plan = RetryPlan.OfJob(replay);
+        string? undoneStep = plan.UndoneStep;
+        IEnumerable<StepRecord>? hidden = Record.EndsAs == JobState.Cancelled ? plan.Failures : null;
+        RunEnd undone = RunEnd
+            .Stopped.RefusingRetry(undoneStep ?? plan.Reaction, isUndone: undoneStep is not null)
+            .Reporting(UnfinishedSteps.Describe(all, replay, hidden));
 
         // A cancel leaves the job's last error. That must not say that a refund has failed, if it has succeeded since.
         bool isErrorStale = all.Exists(entry =>
@@ -78,15 +75,24 @@ internal sealed partial class WorkflowRun
     }
 
     /// <summary>
-    /// Decides what happens to a job whose clean-up, or whose undo of a race, has failed. Unless a caller has retried it
-    /// since, the job is dead as soon as its other clean-ups have no more work. Their waits may last for days, and
-    /// must not hold the alert back.
+    /// Decides what happens to a job whose clean-up, or whose undo of an interrupted step, has failed. Unless a caller
+    /// has retried it since, the job is dead as soon as its other clean-ups have no more work. Their waits may last for
+    /// days, and must not hold the alert back.
     /// </summary>
     private async Task<State> ReportProblemAsync()
     {
-        if (replay.Open.Bookkeeping.Exists(call => TryTakeBack(call.FailedEntry, Record.RetryRound)))
+        foreach (
+            StepCall cleanUp in replay.Open.Bookkeeping.Where(call => IsRetried(call.FailedEntry, Record.RetryRound))
+        )
         {
-            return State.Retrying;
+            if (RetryPlan.OfCleanUp(replay, cleanUp) is { Reaction: null, UndoneChild: null })
+            {
+                return await RetryCleanUpAsync(cleanUp).ConfigureAwait(false);
+            }
+
+            StepRecord failed = cleanUp.FailedEntry!;
+            cleanUp.Problem =
+                $"The clean-up '{cleanUp.Name}' has failed, and cannot be retried, because further steps or undos have run after the failed {failed.Subject}. Clean up by hand, and skip it. {failed.Error}";
         }
 
         if (
@@ -99,89 +105,6 @@ internal sealed partial class WorkflowRun
         }
 
         return EndWith(await journal.ReportAsync(replay.Open.Problems.First()).ConfigureAwait(false));
-    }
-
-    /// <summary>Chooses a failure for the state Retrying, if a caller has retried the job since it was recorded.</summary>
-    private bool TryTakeBack(StepRecord? failed, int roundOfRetry)
-    {
-        retried = failed;
-        return failed is { Undo: not JobUndoState.Failed }
-            && failed.Round < roundOfRetry
-            && triedFailures.Add(failed.Key);
-    }
-
-    /// <summary>
-    /// Replays the workflow without the recorded failure or cancel that a retry of the job withdraws, to see whether
-    /// the job can continue.
-    /// </summary>
-    /// <remarks>
-    /// That replay must still make all recorded calls. If it does not, the workflow has acted on the failure, for
-    /// example with a refund. Continuing would then ship the goods after that refund, so the job starts from the top
-    /// instead.
-    /// </remarks>
-    private async Task<State> RetryAsync()
-    {
-        await DrainAsync().ConfigureAwait(false);
-        List<StepRecord> all = journal.Entries.All;
-        Replay again = new(workflow, replay.Version, replay.Job, journal.Entries) { TakenBack = KeysToTakeBack(all) };
-        await AdvanceDespiteBugsAsync(again).ConfigureAwait(false);
-        if (again.Fault is null && again.Departure() is null)
-        {
-            // Record this before any work starts, or another worker's replay would fail where this one continues. The
-            // ends that have followed from a failure go first, so that none outlives it.
-            await WithdrawAsync(
-                    all.Where(entry =>
-                        entry is { IsBookkeeping: true, State: not JobState.Cancelled } && again.Find(entry) is null
-                    )
-                )
-                .ConfigureAwait(false);
-            await WithdrawAsync(all.Where(entry => entry.HasEnded && !again.IsEnd(entry))).ConfigureAwait(false);
-            replay = again;
-            work = new StepWork(job, journal, runner, running);
-            return State.Running;
-        }
-
-        if (IsStopping || replay is { Thrown: null, CancelledAt: null })
-        {
-            StepCall cleanUp = replay.Open.Bookkeeping.Find(call => call.FailedEntry == retried)!;
-            cleanUp.Problem =
-                $"The clean-up '{cleanUp.Name}' has failed, and cannot be retried, because it has made further calls after the failed {retried!.Subject}. Clean up by hand, and skip it. {retried.Error}";
-            return State.Running;
-        }
-
-        return all.Exists(entry => entry.AwaitsUndo || entry.IsOpenChild)
-            ? State.Concluding
-            : EndWith(RunEnd.Restarted);
-    }
-
-    private HashSet<string> KeysToTakeBack(List<StepRecord> all)
-    {
-        HashSet<string> keys = IsStopping ? [] : [StepRecord.CancelKey];
-        if (retried is not null)
-        {
-            // No recorded call depends on a failure that came after the last call. So those steps get their attempts
-            // again too.
-            StepOrder lastCall = all.Where(entry =>
-                    !entry.IsBookkeeping || entry is { Kind: JobStepKind.CleanUp, HasEnded: true }
-                )
-                .Max(entry => entry.After);
-            IEnumerable<StepRecord> later = all.Where(entry =>
-                entry.State == JobState.Dead
-                && entry.Order.CompareTo(lastCall) > 0
-                && replay.Find(entry)?.OutlastsCancel == replay.Find(retried)!.OutlastsCancel
-            );
-            keys.UnionWith(later.Append(retried).Select(entry => entry.Key));
-        }
-
-        return keys;
-    }
-
-    private async Task WithdrawAsync(IEnumerable<StepRecord> entries)
-    {
-        foreach (StepRecord[] some in entries.Chunk(SharedEntries.MostInEntry))
-        {
-            await Task.WhenAll(some.Select(journal.WithdrawAsync)).ConfigureAwait(false);
-        }
     }
 
     /// <summary>

@@ -14,16 +14,18 @@ namespace Loom.Jobs;
 /// result yet (<see cref="StepWork"/>), and suspends the job as soon as the workflow only waits. For a stopped job, it
 /// delivers the cancel and runs the undos (<see cref="Undoing"/>). This is one state machine:</para>
 /// <code>
-///  Replaying ──┬─────────────────────▶ Running ◀──────────────┐
-///              │ the job is stopped     ▲  │ the function     │ the failure
-///              ▼                        │  ▼ has ended        │ is taken back
-///           Stopping ───────────────────┘ Concluding ─────▶ Retrying
+///  Replaying ──┬─────────────────────▶ Running
+///              │ the job is stopped     ▲  │ the function
+///              ▼                        │  ▼ has ended
+///           Stopping ───────────────────┘ Concluding
 ///              │      the function gets    │ the job is stopped
 ///              │      the cancel           ▼
 ///              └───────────────────────▶ Undoing
 ///                it was ended by force
 /// </code>
-/// <para>Each state may also end the claim: the job then waits, is parked, or has ended. The invariants are:</para>
+/// <para>Each state may also end the claim: the job then waits, is parked, or has ended. After a retry, a run ends as
+/// soon as it has withdrawn the old failure (<see cref="RetryPlan"/>), and the next claim goes on. The invariants
+/// are:</para>
 /// <list type="bullet">
 /// <item>No new call starts until the replay has made or dropped each recorded call. Otherwise a renamed step would
 /// charge twice (rule J12).</item>
@@ -37,11 +39,6 @@ namespace Loom.Jobs;
 /// </remarks>
 internal sealed partial class WorkflowRun
 {
-    /// <summary>
-    /// After this time, a job with a signal that this version cannot read is offered to the workers again.
-    /// </summary>
-    private static readonly TimeSpan UnreadableSignalPause = TimeSpan.FromMinutes(1);
-
     private static readonly TimeSpan FullStorePause = TimeSpan.FromSeconds(30);
 
     private readonly JobContext job;
@@ -52,8 +49,8 @@ internal sealed partial class WorkflowRun
     private readonly AsyncStateTracker changed = new();
     private readonly RunningCalls running;
     private readonly IdleWait idle;
-    private StepWork work;
-    private Replay replay;
+    private readonly StepWork work;
+    private readonly Replay replay;
 
     public WorkflowRun(JobContext job, Func<WorkflowContext, Task> workflow, int version)
     {
@@ -91,11 +88,6 @@ internal sealed partial class WorkflowRun
 
         /// <summary>Decides what the workflow's return or exception means for the job.</summary>
         Concluding,
-
-        /// <summary>
-        /// A caller has asked to retry the job. The worker withdraws the recorded failure or cancel that has ended it.
-        /// </summary>
-        Retrying,
 
         Undoing,
         Ended,
@@ -148,6 +140,10 @@ internal sealed partial class WorkflowRun
             );
             End = waiting.Then((record, _) => record with { Error = full.Message });
         }
+        catch (UnknownOutcomeException unknown)
+        {
+            End = RunEnd.InDoubt(unknown.StepKey, unknown.Message);
+        }
         // JobAttempt decides what the exception means for the job.
         catch (Exception exception)
         {
@@ -155,7 +151,7 @@ internal sealed partial class WorkflowRun
         }
 
         await DrainAsync().ConfigureAwait(false);
-        if (End?.Outcome == RunEnd.Waits && !IsStopping && running.Failure is null)
+        if (End?.Outcome == RunEnd.Waits && !IsStopping && running.Failure is null && !MayWithdrawFailure())
         {
             held.Worker.Replays.Keep(held, replay);
         }
@@ -186,7 +182,6 @@ internal sealed partial class WorkflowRun
             State.Running => RunCallsAsync(),
             State.Stopping => StopAsync(),
             State.Concluding => ConcludeAsync(),
-            State.Retrying => RetryAsync(),
             State.Undoing => UndoAsync(),
             _ => throw new UnreachableException(),
         };
@@ -200,11 +195,10 @@ internal sealed partial class WorkflowRun
         }
 
         ThrowIfAny(replay.Outdated());
-        if (!IsStopping && journal.Entries.HasBegunUndo)
+        if (!IsStopping && journal.Entries.Undone is { } undone)
         {
-            // The job was ended by force in the middle of its undos, and then retried. Some steps may be undone, so it
-            // must start from the top.
-            return EndWith(RunEnd.Restarted);
+            // The record has not refused this retry, because the job is a child or was ended by force.
+            return EndWith(RefusedRetry(RetryPlan.WhyUndone(undone), isUndone: true));
         }
 
         if (Record.Termination == JobTermination.WithUndo)
@@ -215,13 +209,34 @@ internal sealed partial class WorkflowRun
 
         // No new call may start before these checks, because it could be a recorded call under another name.
         replay.Advance(limit: null, IsStopping ? null : work);
-        ThrowIfAny(replay.Fault ?? replay.Departure() ?? (IsStopping ? null : replay.ChangedInput));
-        if (replay.CancelledAt is null)
+        ThrowIfAny(replay.Fault ?? replay.Departure());
+        if (replay.CancelledAt is not null && !IsStopping)
         {
-            return IsStopping ? State.Stopping : State.Running;
+            return await WithdrawCancelAsync().ConfigureAwait(false);
         }
 
-        return IsStopping ? State.Running : State.Retrying;
+        bool isFirstRun = journal.Entries.Count == 0 && Record.Suspects is null && !IsStopping;
+        return isFirstRun ? State.Running : await SettleEarlierRunsAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Deals with what earlier claims have left in the journal without an end, before any new work starts.
+    /// </summary>
+    private async Task<State> SettleEarlierRunsAsync()
+    {
+        StepsInDoubt doubts = new(held, journal, replay);
+        if (doubts.Find() is { } step)
+        {
+            return await doubts.ResolveAsync(step).ConfigureAwait(false) is { } parked
+                ? EndWith(parked)
+                : State.Replaying;
+        }
+
+        await doubts.RecordAsBegunAsync().ConfigureAwait(false);
+        await journal
+            .WriteAllAsync([.. replay.StaleBookkeeping.Select(stale => stale.Withdrawn())])
+            .ConfigureAwait(false);
+        return IsStopping && replay.CancelledAt is null ? State.Stopping : State.Running;
     }
 
     private async Task<State> RunCallsAsync()
@@ -249,7 +264,6 @@ internal sealed partial class WorkflowRun
                 return State.Concluding;
             }
 
-            ThrowIfAny(replay.ChangedInput);
             job.WorkerStop.ThrowIfCancellationRequested();
             await work.BeginDueAsync(replay).ConfigureAwait(false);
             if (running.IsActive)
@@ -287,7 +301,8 @@ internal sealed partial class WorkflowRun
             }
 
             RunEnd end = await new WorkflowCompletion(held, replay, work.Mailbox).EndAsync().ConfigureAwait(false);
-            return EndWith(end.Then((record, _) => record with { MinVersion = replay.Version }));
+            int minVersion = VersionAnswers.NewestYes(journal.Entries.VersionAnswers.Text);
+            return EndWith(end.Then((record, _) => record with { MinVersion = minVersion }));
         }
 
         if (!WorkflowFaults.Has<JobFailedException>(thrown))
@@ -297,9 +312,12 @@ internal sealed partial class WorkflowRun
             );
         }
 
-        if (TryTakeBack(replay.EntryOf(thrown), Record.Revival))
+        if (
+            IsRetried(replay.EntryOf(thrown, replay.Branches.Root), Record.Revival)
+            && RetryPlan.OfJob(replay).Allows(Record)
+        )
         {
-            return State.Retrying;
+            return await WithdrawAsync(RetryPlan.OfJob, Record.Revival).ConfigureAwait(false);
         }
 
         Failure = thrown;
@@ -312,25 +330,22 @@ internal sealed partial class WorkflowRun
     /// </summary>
     private RunEnd Suspension()
     {
-        DateTimeOffset? due = replay.Open.NextDue;
-        DateTimeOffset again = held.Store.Time.GetUtcNow() + UnreadableSignalPause;
-        string? problem = work.Mailbox.Problem;
-        if (problem is not null && (due is null || again < due))
-        {
-            due = again;
-        }
-
         // While a step waits for its next attempt, its last error is that of the job.
         bool retries = replay.Open.Steps > 0;
         bool awaitsSignal = replay.Open.SignalWaits.Count > 0;
 
-        // A job that waits only for one kind of signal, and has received another, may wait for ever. Its error says so.
-        if (awaitsSignal && replay.Open.Unfinished == 0)
-        {
-            problem ??= work.Mailbox.DescribeUnread();
-        }
+        // A job that waits only for one signal, and has received another, may wait for ever. Its error says so.
+        string? problem =
+            awaitsSignal && (replay.Open.Unfinished == 0 || work.Mailbox.HasForgottenKey(replay.Open.SignalWaits))
+                ? work.Mailbox.DescribeUnread()
+                : null;
 
-        RunEnd waiting = RunEnd.Waiting(replay.Open.Describe(), due, journal.Entries.Revision);
+        RunEnd waiting = RunEnd.Waiting(
+            replay.Open.Describe(),
+            replay.Open.NextDue,
+            journal.Entries.Revision,
+            replay.Open.NextChildDeadline
+        );
         return waiting.Then(
             (record, now) =>
             {

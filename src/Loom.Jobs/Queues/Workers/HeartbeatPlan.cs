@@ -6,6 +6,9 @@ internal enum HeartbeatOrder
     /// <summary>Renew the lease with the silence timeout.</summary>
     Beat,
 
+    /// <summary>Send nothing yet, because the last heartbeat was confirmed and the next one is not due.</summary>
+    Wait,
+
     /// <summary>Renew the lease and withdraw the timeout, because the worker is idle.</summary>
     Withdraw,
 
@@ -24,9 +27,18 @@ internal enum HeartbeatOrder
 /// <param name="start">The time of the first heartbeat. The leader cannot count from an earlier one.</param>
 internal sealed class HeartbeatPlan(TimeSpan timeout, TimeSpan start)
 {
-    // The time between two heartbeats is lost from the outage that a worker can sit out, so it is short.
-    private const int BeatsPerTimeout = 10;
+    /// <summary>The time between two heartbeats is lost from the pause that a worker can sit out, so it is short.</summary>
+    public const int BeatsPerTimeout = 10;
 
+    /// <summary>
+    /// How soon a renewal is repeated if it is not confirmed. An outage may end just before the timeout, and the next
+    /// regular heartbeat would then be too late.
+    /// </summary>
+    private static readonly TimeSpan RepeatAfter = TimeSpan.FromMilliseconds(250);
+
+    private readonly TimeSpan interval = timeout / BeatsPerTimeout;
+    private TimeSpan beatDueAt = start;
+    private TimeSpan withdrewAt = TimeSpan.MinValue;
     private TimeSpan busyAt = start;
     private TimeSpan lastBeatEndedAt = start;
     private int beatsUnderWay;
@@ -54,8 +66,7 @@ internal sealed class HeartbeatPlan(TimeSpan timeout, TimeSpan start)
             return HeartbeatOrder.GiveUp;
         }
 
-        TimeSpan nextBeat = now + (timeout / BeatsPerTimeout);
-        NextAt = nextBeat < deadline ? nextBeat : deadline;
+        NextAt = Earlier(now + Earlier(interval, RepeatAfter), deadline);
         if (isBusy)
         {
             busyAt = now;
@@ -64,7 +75,15 @@ internal sealed class HeartbeatPlan(TimeSpan timeout, TimeSpan start)
         // A worker with many short jobs goes on between them, so that it does not start a thread for each.
         if (now - busyAt > timeout / 4)
         {
+            withdrewAt = now;
+            beatDueAt = now;
             return HeartbeatOrder.Withdraw;
+        }
+
+        if (now < beatDueAt)
+        {
+            NextAt = beatDueAt;
+            return HeartbeatOrder.Wait;
         }
 
         isWithdrawn = false;
@@ -86,6 +105,10 @@ internal sealed class HeartbeatPlan(TimeSpan timeout, TimeSpan start)
         {
             beatsUnderWay--;
             lastBeatEndedAt = now;
+            if (isConfirmed && sentAt > withdrewAt)
+            {
+                beatDueAt = TrustedFrom + interval;
+            }
         }
         else if (isConfirmed && beatsUnderWay == 0 && sentAt > lastBeatEndedAt)
         {
@@ -93,4 +116,6 @@ internal sealed class HeartbeatPlan(TimeSpan timeout, TimeSpan start)
             isWithdrawn = true;
         }
     }
+
+    private static TimeSpan Earlier(TimeSpan one, TimeSpan other) => one < other ? one : other;
 }

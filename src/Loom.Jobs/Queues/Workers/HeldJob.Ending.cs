@@ -58,17 +58,27 @@ internal sealed partial class HeldJob
             await Worker.DiedAsync(Id, dead, token).ConfigureAwait(false);
         }
 
+        if (Outcome is not null)
+        {
+            Worker.LogIfInNeed(Id, written.Record!, Record);
+        }
+
         if (Outcome is not null && written.Record is { State: JobState.Done, HasMailbox: true })
         {
             await Store.DroppedErrors.AwaitAsync(LogUnreadSignalsAsync(), "count unread signals").ConfigureAwait(false);
+        }
+
+        if (Outcome is not null && written.Record is { ExpiresAt: null } done && Worker.Ids.Outlasts(done))
+        {
+            Worker.Ids.NoteAdded();
         }
 
         return written.Result!;
     }
 
     /// <summary>
-    /// Returns the job to its queue, unless this worker's claim on it has already ended. If that write fails,
-    /// <see cref="JobLook"/> returns the job later (rule J3).
+    /// Returns the job to its queue, unless this worker's claim on it has already ended. It parks a job that must not run
+    /// again. If that write fails, <see cref="JobLook"/> does the same later (rule J3).
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -76,7 +86,8 @@ internal sealed partial class HeldJob
         {
             if (phase == Phase.Held && !isGone)
             {
-                await EndAsync(RunEnd.GivenBack, Nothing, CancellationToken.None).ConfigureAwait(false);
+                RunEnd end = HasBegunOnce ? RunEnd.HandlerInterrupted() : RunEnd.GivenBack;
+                await EndAsync(end, Nothing, CancellationToken.None).ConfigureAwait(false);
             }
         }
         catch (InvalidOperationException)
@@ -107,23 +118,40 @@ internal sealed partial class HeldJob
     )
     {
         int lostLeases = 0;
+
+        // The job as it waits after this worker has lost it, once a read has shown that.
+        StoredJob? lost = null;
         for (bool wasInDoubt = false; ; )
         {
-            StoredJob known = stored;
+            StoredJob known = lost ?? stored;
             DateTimeOffset now = Store.Time.GetUtcNow();
             JobRecord next = Next(known, end, now);
             LeaseId retention = LeaseId.None;
+            LeaseId idRetention = LeaseId.None;
             try
             {
                 retention = next is { State: JobState.Done, ExpiresAt: null }
-                    ? await RetentionLeaseAsync(lostLeases, token).ConfigureAwait(false)
+                    ? await RetentionLeaseAsync(Keys.Done, Worker.Options.DoneRetention, lostLeases, token)
+                        .ConfigureAwait(false)
                     : LeaseId.None;
                 List<Operation> writes = JobWrites.Move(Keys, Id, known, next, now, retention.Number);
                 writes.AddRange(end.Writes?.Invoke(next) ?? []);
+                if (retention != LeaseId.None && Worker.Ids.Outlasts(next))
+                {
+                    idRetention = await RetentionLeaseAsync(
+                            Keys.Remembered,
+                            Worker.Options.IdRetention,
+                            lostLeases,
+                            token
+                        )
+                        .ConfigureAwait(false);
+                    writes.Add(Keys.Remembered.Put(Id, next.OnlyId().ToBytes()) with { Lease = idRetention });
+                }
 
                 // The caller's writes may enqueue jobs. The condition on the claim shows the replica that a worker
                 // sends them, so they may use the reserved part of the quota (rule J5).
-                Compare[] guards = own.Success.Count == 0 ? [known.Unchanged] : [Stands, known.Unchanged];
+                Compare[] guards =
+                    own.Success.Count == 0 || lost is not null ? [known.Unchanged] : [Stands, known.Unchanged];
                 Compare? signalGuard = known.Record.HasMailbox ? end.SignalGuard?.Invoke(known.Record) : null;
                 (TransactionResult? result, bool inDoubt) = await SendAsync(
                         signalGuard is null ? guards : [.. guards, signalGuard],
@@ -134,12 +162,17 @@ internal sealed partial class HeldJob
                     )
                     .ConfigureAwait(false);
                 wasInDoubt |= inDoubt;
-                if ((result ?? await FindOwnAsync(wasInDoubt, token).ConfigureAwait(false)) is { } found)
+                if (result is null)
                 {
-                    return (found, next);
+                    (result, lost) = await FindOwnAsync(end, wasInDoubt, token).ConfigureAwait(false);
                 }
 
-                if (signalGuard is not null && !inDoubt && stored.ModRevision == known.ModRevision)
+                if (result is not null)
+                {
+                    return (result, next);
+                }
+
+                if (signalGuard is not null && !inDoubt && (lost ?? stored).ModRevision == known.ModRevision)
                 {
                     throw new SignalArrivedException();
                 }
@@ -151,40 +184,53 @@ internal sealed partial class HeldJob
                 )
             {
                 SharedLeases.Forget(Store, retention);
+                if (idRetention != LeaseId.None)
+                {
+                    SharedLeases.Forget(Store, idRetention);
+                }
             }
         }
     }
 
     /// <summary>
-    /// Returns a shared lease that deletes the record of a completed job after its retention. The grant is retried
+    /// Returns a shared lease that deletes a record of a completed job after this time. The grant is retried
     /// after transient errors, as the completion itself is.
     /// </summary>
-    private ValueTask<LeaseId> RetentionLeaseAsync(int lostLeases, CancellationToken token) =>
+    private ValueTask<LeaseId> RetentionLeaseAsync(
+        JobKeys.Family folder,
+        TimeSpan time,
+        int lostLeases,
+        CancellationToken token
+    ) =>
         Retries.RunAsync(
             () =>
                 SharedLeases
                     .For(Store, lostLeases)
-                    .TakeAsync(Store, Keys.Done.Text(""), Worker.Options.DoneRetention, LeaseTraits.Reserved, token),
+                    .TakeAsync(Store, folder.Text(""), time, LeaseTraits.Reserved, token),
             (error, _) => PauseBeforeRetry(error),
             token
         );
 
     /// <summary>
     /// Returns the job's record with the outcome <paramref name="end"/> applied to the newest known record. If the job
-    /// was stopped while this worker held it, a completion throws, and any other outcome returns the job to the queue.
+    /// was stopped while this worker held it, a completion usually throws, and any other outcome returns it to the queue.
     /// </summary>
     private JobRecord Next(StoredJob known, RunEnd end, DateTimeOffset now)
     {
-        if (known.Record.EndsAs != Record.EndsAs)
+        JobRecord newest = known.Record;
+        if (newest.EndsAs != Record.EndsAs)
         {
-            end = end.IsCompletion ? throw Refusal("was cancelled, or has passed its deadline") : RunEnd.GivenBack;
+            (newest, end) = AfterStop(newest, end);
         }
 
+        // If the job was lost, its takeover has returned the attempt, and may have parked or delayed the job.
         JobRecord next = end.Change(
-            known.Record with
+            newest.WithoutDoubt() with
             {
+                Attempts = Record.Attempts,
+                DueAt = null,
                 LostVersion = WroteSteps ? 0 : known.Record.LostVersion,
-                Claim = known.CreateRevision,
+                Claim = stored.CreateRevision,
                 HasSteps = known.Record.HasSteps || WroteSteps,
                 HasProgress = known.Record.HasProgress || WroteProgress,
                 Suspects = WroteSteps || WroteProgress ? null : known.Record.Suspects,
@@ -204,15 +250,40 @@ internal sealed partial class HeldJob
         return Worker.Kept(known.ModRevision > end.Seen ? next.Woken(now) : next, now);
     }
 
+    /// <summary>Returns the record and the outcome to store for a job that was stopped while this worker held it.</summary>
+    /// <remarks>
+    /// A handler that may run only once has acted or not, whatever the stop says. So unless a caller has cancelled the
+    /// job, its outcome stands (rule J17).
+    /// </remarks>
+    private (JobRecord Job, RunEnd End) AfterStop(JobRecord stopped, RunEnd end)
+    {
+        bool isPostponed = end.Outcome == RunEnd.Postpones;
+        if (HasBegunOnce && !isPostponed && !stopped.IsCancelledByCaller)
+        {
+            return (stopped.Unstopped(), end);
+        }
+
+        if (end.IsCompletion)
+        {
+            throw Refusal("was cancelled, or has passed its deadline");
+        }
+
+        return (stopped, HasBegunOnce && !end.IsResult ? RunEnd.HandlerInterrupted() : RunEnd.GivenBack);
+    }
+
     /// <summary>
     /// Reads the job after the write that ends this worker's claim may have been refused, to find out whether an
     /// earlier try of that write was applied. The job's record names the claim that has ended it.
     /// </summary>
     /// <returns>
-    /// A successful result if an earlier try was applied, or null if the claim still exists and the caller must try
-    /// again.
+    /// A successful result if an earlier try was applied. Otherwise the caller must try again: under its claim, or on
+    /// the job in <c>Lost</c> if it was taken from this worker and no other has claimed it since (rule J17).
     /// </returns>
-    private async ValueTask<TransactionResult?> FindOwnAsync(bool inDoubt, CancellationToken token)
+    private async ValueTask<(TransactionResult? Result, StoredJob? Lost)> FindOwnAsync(
+        RunEnd end,
+        bool inDoubt,
+        CancellationToken token
+    )
     {
         StoredJob? job;
         try
@@ -226,12 +297,13 @@ internal sealed partial class HeldJob
 
         if (inDoubt && job?.Record.Claim == stored.CreateRevision)
         {
-            return new()
+            TransactionResult applied = new()
             {
                 Revision = new(job.ModRevision),
                 Succeeded = true,
                 WasConfirmedByRetry = true,
             };
+            return (applied, null);
         }
 
         // The job was deleted or replaced meanwhile, so nothing tells whether our write was applied.
@@ -240,8 +312,14 @@ internal sealed partial class HeldJob
             throw IdempotentRetry.Unknown(null);
         }
 
+        bool isUnclaimed = IsSameRun(job) && job.State == JobState.Waiting && job.Record.WorkerId == Worker.Id;
+        if (end.IsResult && isUnclaimed && job!.Record.EndsAs == Record.EndsAs)
+        {
+            return (null, job);
+        }
+
         RequireStanding();
-        return null;
+        return (null, null);
     }
 
     /// <summary>

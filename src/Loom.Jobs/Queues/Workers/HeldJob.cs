@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.ExceptionServices;
 using Loom.Core.Locks;
 using Loom.Core.Model;
@@ -28,12 +30,17 @@ internal sealed partial class HeldJob : IAsyncDisposable
     /// <summary>The empty transaction, for a caller that has no reads or writes of its own.</summary>
     public static readonly Transaction Nothing = new([], [], []);
 
+    /// <summary>How long a read is retried. It is longer than any outage that a worker sits out by default.</summary>
+    private static readonly TimeSpan MaxReadTime = TimeSpan.FromSeconds(30);
+
     private readonly RenewedLease lease;
     private readonly long epoch;
     private readonly Lock gate = new();
 
-    // This source is never disposed of, because the news that the claim has ended may arrive late and still cancels it.
+    // These sources are never disposed of, because the news that the claim has ended may arrive late and still cancels
+    // them.
     private readonly CancellationTokenSource cancelled = new();
+    private readonly CancellationTokenSource givenUp = new();
     private readonly CancellationTokenRegistration leaseLost;
     private volatile StoredJob stored;
     private Phase phase;
@@ -111,12 +118,33 @@ internal sealed partial class HeldJob : IAsyncDisposable
     public CancellationToken Token => cancelled.Token;
 
     /// <summary>
+    /// The token for work that may run at most once. Unlike <see cref="Token"/>, it is not cancelled when the job is only
+    /// lost. No other worker repeats that work, so its result is still wanted (rule J17).
+    /// </summary>
+    public CancellationToken AtMostOnceToken => givenUp.Token;
+
+    /// <summary>Whether the handler of a plain job that may run at most once has begun under this claim.</summary>
+    public bool HasBegunOnce { get; set; }
+
+    /// <summary>
+    /// Whether work has begun that no other worker may repeat. Its writes are then retried through an outage that costs
+    /// the worker its lease, until <see cref="WorkerStop"/> is cancelled.
+    /// </summary>
+    public bool AwaitsLateResult { get; set; }
+
+    /// <summary>Cancelled when the worker begins to stop.</summary>
+    public CancellationToken WorkerStop { get; set; }
+
+    /// <summary>
     /// Whether this worker has lost its lease or the claim, so that another worker may have the job by now.
     /// </summary>
     public bool IsLost { get; private set; }
 
     /// <summary>Whether the job was cancelled, or has passed its deadline, since it was claimed.</summary>
     public bool IsStopped => stored.Record.EndsAs != Record.EndsAs;
+
+    /// <inheritdoc cref="isGone"/>
+    public bool IsGone => Volatile.Read(ref isGone);
 
     public bool HasEnded => phase == Phase.Ended;
 
@@ -129,13 +157,7 @@ internal sealed partial class HeldJob : IAsyncDisposable
     /// </summary>
     public Action? Changed { get; set; }
 
-    /// <summary>
-    /// Called when the job has saved a progress or written to its journal, which shows that it does not kill its worker
-    /// at once (rule J4).
-    /// </summary>
-    public Action? Progressed { get; set; }
-
-    /// <summary>The worker's count of running jobs, or null if this job may not give up its place there for a wait.</summary>
+    /// <summary>The worker's count of running jobs, or null if the worker has no runner.</summary>
     public WorkerLoad? Load { get; set; }
 
     // Whether this claim may have written to the journal, or saved a progress. Each flag is set before the write,
@@ -189,6 +211,14 @@ internal sealed partial class HeldJob : IAsyncDisposable
             )
             {
                 NoteLost(isGone: true);
+                if (
+                    phase == Phase.Held
+                    && (!IsSameRun(job) || job.Record.IsCancelledByCaller != Record.IsCancelledByCaller)
+                )
+                {
+                    _ = givenUp.CancelAsync();
+                }
+
                 return;
             }
 
@@ -196,15 +226,26 @@ internal sealed partial class HeldJob : IAsyncDisposable
             stored = job;
             changedAt = revision;
 
-            // A workflow cancels its steps one by one, because those of a clean-up must finish.
+            // A workflow cancels its steps one by one, because those of a clean-up must finish. A handler that may
+            // run only once gets time to finish, or its outcome would be unknown.
             if (stops && Changed is null)
             {
-                Cancel(TimeSpan.Zero);
+                Cancel(HasBegunOnce && !job.Record.IsCancelledByCaller ? Worker.Options.DrainTimeout : TimeSpan.Zero);
             }
         }
 
         Changed?.Invoke();
     }
+
+    /// <summary>
+    /// Returns whether a job is still the open one that this worker had claimed, whoever holds it now. It is not if it
+    /// has ended, has started anew, was ended by force or names another parent.
+    /// </summary>
+    public bool IsSameRun([NotNullWhen(true)] StoredJob? job) =>
+        job?.Record is { IsOpen: true } now
+        && (now.Nonce, now.Restarts, now.Termination) == (Record.Nonce, Record.Restarts, Record.Termination)
+        && ParentLink.IsSame(now, Record)
+        && !lease.History.HasEnded;
 
     /// <summary>
     /// Cancels the handler's token after a delay, which may be zero. The token's callbacks run on another thread.
@@ -214,10 +255,12 @@ internal sealed partial class HeldJob : IAsyncDisposable
         if (after > TimeSpan.Zero)
         {
             cancelled.CancelAfter(after);
+            givenUp.CancelAfter(after);
         }
         else
         {
             _ = cancelled.CancelAsync();
+            _ = givenUp.CancelAsync();
         }
     }
 
@@ -237,33 +280,37 @@ internal sealed partial class HeldJob : IAsyncDisposable
     {
         JobReads reads = new(JobReads.RunnerOf(Store, null), Keys);
         ((StoredJob? job, OperationResult[] results, Revision revision), _) = await IdempotentRetry
-            .RunAsync(() => reads.JobAsync(Id, more, token), lease, token)
+            .RunAsync(() => reads.JobAsync(Id, more, token), KeepsTrying, token)
             .ConfigureAwait(false);
         See(job, revision.Number);
         return (job, results);
     }
 
     /// <summary>Runs a read, and retries it after transient errors such as a change of leader.</summary>
-    public async ValueTask RepeatAsync(Func<ValueTask> read) =>
-        await IdempotentRetry
-            .RunAsync(
-                async () =>
-                {
-                    await read().ConfigureAwait(false);
-                    return true;
-                },
-                lease,
-                Token
-            )
-            .ConfigureAwait(false);
+    /// <remarks>
+    /// A read can fail for ever while the lease lives, as when its response does not fit into the heap. The job would then
+    /// count as running, and no one would be told. So the last error is thrown after <see cref="MaxReadTime"/>.
+    /// </remarks>
+    public async ValueTask RepeatAsync(Func<ValueTask> read)
+    {
+        long began = Stopwatch.GetTimestamp();
+        bool MayTryAgain() => KeepsTrying() && Stopwatch.GetElapsedTime(began) < MaxReadTime;
+        async ValueTask<bool> ReadAsync()
+        {
+            await read().ConfigureAwait(false);
+            return true;
+        }
+
+        await IdempotentRetry.RunAsync(ReadAsync, MayTryAgain, Token).ConfigureAwait(false);
+    }
 
     /// <summary>Throws if this worker's claim on the job is known to have ended. It does not ask the store.</summary>
     /// <exception cref="FenceLostException">The claim has ended.</exception>
     public void RequireStanding()
     {
-        if (Volatile.Read(ref isGone))
+        if (IsGone)
         {
-            throw Refusal("has gone to another worker, or was given back");
+            throw Refusal();
         }
     }
 
@@ -310,7 +357,7 @@ internal sealed partial class HeldJob : IAsyncDisposable
         try
         {
             (TransactionResult result, bool inDoubt) = await IdempotentRetry
-                .RunAsync(TryAsync, lease, token)
+                .RunAsync(TryAsync, KeepsTrying, token)
                 .ConfigureAwait(false);
             bool guardsHeld = result.Succeeded || result.Results is [TransactionResult { Succeeded: true }];
             return guardsHeld ? (result, inDoubt) : (null, inDoubt || result.WasConfirmedByRetry);
@@ -335,14 +382,22 @@ internal sealed partial class HeldJob : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the pause before an idempotent call is retried, or null if the error is permanent or the worker has lost
-    /// its lease.
+    /// Returns the pause before an idempotent call is retried, or null if the error is permanent or the worker has
+    /// given up.
     /// </summary>
     public TimeSpan? PauseBeforeRetry(LoomException error) =>
-        error.MayRetryIfIdempotent && lease.Lives ? IdempotentRetry.Pause : null;
+        error.MayRetryIfIdempotent && KeepsTrying() ? IdempotentRetry.Pause : null;
 
-    private FenceLostException Refusal(string why) =>
+    public FenceLostException Refusal(string why = "has gone to another worker, or was given back") =>
         new($"The job {Id} {why}. Outcome of this write: not applied. Stop this work.", Fence);
+
+    /// <summary>
+    /// Returns whether a call is retried after a transient error. Without a quorum, the lease soon ends that.
+    /// </summary>
+    private Func<bool> KeepsTrying => field ??= () => lease.Lives || WaitsOutOutage;
+
+    private bool WaitsOutOutage =>
+        AwaitsLateResult && !WorkerStop.IsCancellationRequested && !givenUp.IsCancellationRequested;
 
     private void NoteLost(bool isGone)
     {
@@ -360,9 +415,15 @@ internal sealed partial class HeldJob : IAsyncDisposable
     /// </summary>
     private void CancelIfLost()
     {
-        if (IsLost && phase == Phase.Held)
+        if (!IsLost || phase != Phase.Held)
         {
-            Cancel(TimeSpan.Zero);
+            return;
+        }
+
+        _ = cancelled.CancelAsync();
+        if (lease.History.HasEnded)
+        {
+            _ = givenUp.CancelAsync();
         }
     }
 }

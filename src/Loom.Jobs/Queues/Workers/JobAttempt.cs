@@ -25,6 +25,10 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
     private ILogger Log => held.Worker.Log;
 
+    private bool IsAtMostOnce => held.Record.MaxAttempts == 1;
+
+    private CancellationToken Token => IsAtMostOnce ? held.AtMostOnceToken : held.Token;
+
     /// <summary>Runs a job's handler, stores the outcome, and gives up the worker's claim on the job.</summary>
     /// <param name="handler">The application's code for the job.</param>
     /// <param name="returned">Called when the handler has returned or thrown, before the claim ends.</param>
@@ -33,11 +37,19 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
         await using (held.ConfigureAwait(false))
         {
             stop.Begun.ThrowIfCancellationRequested();
+            held.WorkerStop = stop.Begun;
             if (held.Record is { EndsAs: not null, HasSteps: false })
             {
                 // The job was stopped before it started, and has nothing to undo. Returning it to the queue ends it.
                 returned();
                 await EndAsync(RunEnd.GivenBack).ConfigureAwait(false);
+                return;
+            }
+
+            if (held.Waited is { InDoubt: JobRecord.Handler, Verdict: JobVerdict.Confirm } confirmed)
+            {
+                returned();
+                await EndAsync(job.Completion(confirmed.Result)).ConfigureAwait(false);
                 return;
             }
 
@@ -91,8 +103,18 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
                 : thrown;
         }
 
-        // A busy pool may get here only after the worker has lost the job.
-        Task StartAsync() => held.IsLost ? throw new OperationCanceledException(held.Token) : handler(job, held.Token);
+        Task StartAsync()
+        {
+            // A busy pool may get here only after the worker has lost the job, or the job was stopped.
+            if (held.IsLost || (held.Record.IsHandlerAtMostOnce && Token.IsCancellationRequested))
+            {
+                throw new OperationCanceledException(held.Token);
+            }
+
+            held.HasBegunOnce = held.Record.IsHandlerAtMostOnce;
+            held.AwaitsLateResult = held.HasBegunOnce;
+            return handler(job, Token);
+        }
     }
 
     private void NoteOverTime()
@@ -107,7 +129,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
     /// </summary>
     private async Task WaitAsync(Task running)
     {
-        await running.WaitAsync(held.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running.WaitAsync(Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await running
             .WaitAsync(held.Worker.Options.DrainTimeout, stop.Abandoned)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -178,9 +200,7 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             : thrown is not (SignalArrivedException or OperationCanceledException or ObjectDisposedException);
 
     private Task EndAsync(RunEnd? end) =>
-        end is null
-            ? Task.CompletedTask
-            : job.CommitAsync(end.Commit, (own, ct) => held.EndAsync(end, own, ct), CancellationToken.None);
+        end is null ? Task.CompletedTask : job.CommitEndAsync(() => end, end.Commit, CancellationToken.None);
 
     /// <summary>
     /// Decides which outcome the worker stores for the job, given the exception that its handler has thrown, or null.
@@ -232,7 +252,9 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
             return Park(exception!);
         }
 
-        if (held.IsLost || held.IsStopped)
+        // A handler that may run only once keeps its token through a loss or a stop, so its exception is a real failure.
+        bool isLateFailure = held.HasBegunOnce && !Token.IsCancellationRequested && exception is not FenceLostException;
+        if ((held.IsLost || held.IsStopped) && !isLateFailure)
         {
             Log.JobLost(held.Id, held.Keys.Queue);
             return null;
@@ -267,10 +289,16 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
     /// <summary>
     /// Returns the outcome that parks a job which this worker cannot run, so that it waits in the queue for another
-    /// worker or version. It also makes sure that this worker does not claim the job again.
+    /// worker or version. It also makes sure that this worker does not claim the job again. A handler that may run only
+    /// once waits for a person instead, unless it could not even read its job.
     /// </summary>
     private RunEnd Park(Exception exception)
     {
+        if (held.HasBegunOnce && exception is not UnreadableJobException)
+        {
+            return RunEnd.HandlerInterrupted($"{JobRecord.OnlyAttemptLost} {exception.Message}");
+        }
+
         Log.JobParked(held.Id, held.Keys.Queue, exception.Message);
         held.Worker.View.NoteUnreadable(held.Id, held.Record);
         string advice = exception is LoomException { Code: LoomErrorCode.PermissionDenied }
@@ -281,6 +309,12 @@ internal sealed class JobAttempt(HeldJob held, WorkerStop stop)
 
     private RunEnd Failed(Exception? exception)
     {
+        if (held.HasBegunOnce && UnknownOutcomeException.IsTimeout(exception))
+        {
+            string cause = $"The only attempt of the job has got no answer: {exception!.Message}";
+            return RunEnd.HandlerInterrupted(cause);
+        }
+
         Log.JobFailed(exception, held.Record.Attempts, held.Id, held.Keys.Queue);
         string error = exception?.ToString()
             ?? "The handler returned, but its own call to complete or fail the job had not succeeded.";

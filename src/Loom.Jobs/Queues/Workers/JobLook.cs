@@ -158,7 +158,7 @@ internal sealed class JobLook(WorkerParts worker)
         }
         else if (next?.ExpiresAt <= now && !next.IsOpen)
         {
-            writes.AddRange(JobWrites.Move(keys, id, job, null, now));
+            return await worker.Ids.ExpireAsync(job!, writes, now, stop).ConfigureAwait(false);
         }
         else if (!ReferenceEquals(next, job?.Record) || (job?.Folder == keys.Later && !next!.IsDueLater(now)))
         {
@@ -179,6 +179,7 @@ internal sealed class JobLook(WorkerParts worker)
         )
         {
             await TellIfDeadAsync(id, stop).ConfigureAwait(false);
+            await TellIfInDoubtAsync(job, stop).ConfigureAwait(false);
         }
 
         return result.Succeeded;
@@ -214,6 +215,10 @@ internal sealed class JobLook(WorkerParts worker)
                 JobKeys.WorkerOf(one) is { } id && !worker.View.Lives(id)
             ),
         ];
+        JobRecord GivenBack(JobRecord running) =>
+            worker.View.HasBegunOnce(job) ? running.HandlerInterrupted(JobRecord.OnlyAttemptLost) : running.GivenBack();
+
+        bool hadNeighbours = record.IsSuspect && worker.View.HadNeighbours(job);
         List<Operation> Free(JobRecord running, bool hasProgressed)
         {
             // A job that has worked for so long does not crash its process at once, so it did not kill the earlier
@@ -226,12 +231,13 @@ internal sealed class JobLook(WorkerParts worker)
 
             JobRecord free =
                 record.WorkerId == worker.Id
-                    ? running.GivenBack()
+                    ? GivenBack(running)
                     : running.Orphaned(
                         [.. suspects, $"{record.WorkerId:x}"],
                         hasProgressed,
                         worker.Options.RepeatedCrashDelay,
-                        now
+                        now,
+                        hadNeighbours
                     );
             return JobWrites.Move(keys, job.Id, job, worker.Kept(free, now), now);
         }
@@ -252,6 +258,17 @@ internal sealed class JobLook(WorkerParts worker)
                 Free(withSteps, hasProgressed: true)
             )
         );
+    }
+
+    private async Task TellIfInDoubtAsync(StoredJob before, CancellationToken stop)
+    {
+        if (
+            await worker.Store.GetAsync(keys.Parked[before.Id], ReadConsistency.Local, stop).ConfigureAwait(false) is
+            { } pair
+        )
+        {
+            worker.LogIfInNeed(before.Id, StoredJob.Of(keys, keys.Parked, before.Id, pair).Record, before.Record);
+        }
     }
 
     /// <summary>Logs a job and starts the <c>OnDead</c> hook for it, if the job is dead now.</summary>

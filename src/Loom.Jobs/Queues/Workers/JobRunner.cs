@@ -52,6 +52,8 @@ internal sealed class JobRunner(
             drained.CancelAfter(parts.Options.DrainTimeout)
         );
 
+        using CancellationTokenRegistration wake = stop.Register(() => (parts.Store.Time as IWorkerFaults)?.EndPause());
+
         // With few claiming loops, each transaction claims many jobs.
         int senders = 2 + (parts.Options.MaxConcurrency / Claimer.MostInEntry);
         WorkerStop stages = new(ending.Token, drained.Token, abandon);
@@ -84,15 +86,12 @@ internal sealed class JobRunner(
     }
 
     /// <summary>
-    /// Runs one attempt of a job, and keeps the worker's count of running jobs (<see cref="WorkerLoad"/>) up to date. A
-    /// job that must run alone lets others start as soon as it has made progress or its handler has returned.
+    /// Runs one attempt of a job, and keeps the worker's count of running jobs (<see cref="WorkerLoad"/>) up to date.
     /// </summary>
     private async Task RunInLoadAsync(HeldJob job, CancellationTokenSource ending, WorkerStop stages)
     {
-        bool isAlone = job.Record.RunsAlone;
         bool isEnding = false;
-        job.Load = isAlone ? null : load;
-        job.Progressed = isAlone ? StopRunningAlone : null;
+        job.Load = load;
         await GuardAsync(new JobAttempt(job, stages).RunAsync(handler, Returned), ending).ConfigureAwait(false);
         if (isEnding)
         {
@@ -100,22 +99,12 @@ internal sealed class JobRunner(
         }
         else
         {
-            load.Leave(Interlocked.Exchange(ref isAlone, false));
-        }
-
-        void StopRunningAlone()
-        {
-            if (Interlocked.Exchange(ref isAlone, false))
-            {
-                load.Enter(isAlone: false);
-                load.Leave(wasAlone: true);
-            }
+            load.Leave(1);
         }
 
         // The job frees its place before its end is written, so that the next claim need not wait for that round trip.
         void Returned()
         {
-            StopRunningAlone();
             isEnding = true;
             load.BeginEnding();
         }

@@ -50,7 +50,7 @@ internal sealed class JobWorker : IAsyncDisposable
     public JobWorker(ILoomStore store, JobQueue queue, JobWorkerOptions options)
     {
         ILogger log = options.LoggerFactory?.CreateLogger(JobLog.Category) ?? NullLogger.Instance;
-        WorkerLease lease = new(store, queue.Keys, options, () => Parts!.View.HasBusyJobs, log);
+        WorkerLease lease = new(store, queue.Keys, options, () => Parts!.View.HasBusyJobs);
         Parts = new WorkerParts(
             store,
             queue,
@@ -115,13 +115,7 @@ internal sealed class JobWorker : IAsyncDisposable
                 }
                 finally
                 {
-                    // Free the places of the lost claims. Only their number matters, because a job that must run alone
-                    // is never taken together with others.
-                    for (int i = claims.Count; i < taken.Jobs.Count; i++)
-                    {
-                        load?.Leave(taken.Jobs[i].Job.Record.RunsAlone);
-                    }
-
+                    load?.Leave(taken.Jobs.Count - claims.Count);
                     if (Interlocked.Decrement(ref claiming) == 0 && Parts.View.IsLimited)
                     {
                         Parts.View.JobsChanged.TryAdvance();
@@ -157,16 +151,10 @@ internal sealed class JobWorker : IAsyncDisposable
                     ? 0
                     : Math.Min(load?.Free ?? 1, maxInEntry);
             DateTimeOffset now = Parts.Store.Time.GetUtcNow();
-            TakenJobs taken = Parts.View.Take(
-                now,
-                maxCount,
-                Random.Shared.Next(choice),
-                load?.IsIdle ?? true,
-                out DateTimeOffset? due
-            );
+            TakenJobs taken = Parts.View.Take(now, maxCount, Random.Shared.Next(choice), out DateTimeOffset? due);
             if (taken.Jobs.Count > 0)
             {
-                taken.Jobs.ForEach(one => load?.Enter(one.Job.Record.RunsAlone));
+                load?.Enter(taken.Jobs.Count);
                 Interlocked.Increment(ref claiming);
                 return taken;
             }

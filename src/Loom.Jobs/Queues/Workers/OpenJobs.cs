@@ -6,8 +6,8 @@ namespace Loom.Jobs;
 /// </summary>
 /// <remarks>
 /// <para>The store has no index by priority or by time, because that would cost each job more writes. So each worker
-/// sorts the jobs itself. A job that this worker may claim is a candidate in one of three sets: due, due but only to
-/// run alone, or due later.</para>
+/// sorts the jobs itself. A job that this worker may claim is a candidate in one of three sets: due, due but suspected
+/// of crashes, or due later.</para>
 /// <para>This class needs no bound of its own. It mirrors keys of the store, so the store's quota bounds it.</para>
 /// </remarks>
 /// <param name="isForWorker">
@@ -19,14 +19,9 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
     public static readonly Comparer<StoredJob> ByAge = Comparer<StoredJob>.Create(CompareAge);
     public static readonly Comparer<StoredJob> ByTurn = Comparer<StoredJob>.Create(CompareTurn);
 
-    // A job that must run alone needs an idle worker. To become idle, a busy worker takes no other job for HoldBack in
-    // each HoldBackPeriod. If it held back without a limit, one long job would stop the whole queue.
-    private static readonly TimeSpan HoldBack = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan HoldBackPeriod = TimeSpan.FromMinutes(10);
-
     private readonly Dictionary<string, StoredJob> jobs = [];
     private readonly SortedSet<StoredJob> due = new(ByTurn);
-    private readonly SortedSet<StoredJob> dueAlone = new(ByTurn);
+    private readonly SortedSet<StoredJob> dueSuspects = new(ByTurn);
     private readonly SortedSet<StoredJob> later = new(Comparer<StoredJob>.Create(CompareTime));
 
     public KeyLimits Limits { get; } = new();
@@ -76,9 +71,9 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
     /// <param name="skip">
     /// How many jobs to skip, so that competing workers choose different ones. It never skips to a lower priority.
     /// </param>
-    /// <param name="isIdle">Whether the worker runs no job, and so may take one that must run alone.</param>
+    /// <param name="takesSuspect">Whether one of the jobs may be a suspect of crashes (rule J4).</param>
     /// <param name="next">When the result may change although no job does, or null if there is no such time.</param>
-    public List<TakenJob> Take(DateTimeOffset now, int maxCount, int skip, bool isIdle, out DateTimeOffset? next)
+    public List<TakenJob> Take(DateTimeOffset now, int maxCount, int skip, bool takesSuspect, out DateTimeOffset? next)
     {
         Limits.Reconsider(Offer);
         while (later.Min is { } first && first.Record.DueAt <= now)
@@ -89,26 +84,16 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
 
         next = later.Min?.Record.DueAt;
         List<TakenJob> taken = [];
-        while (isIdle && taken.Count == 0 && dueAlone.Min is { } alone)
+        while (takesSuspect && taken.Count == 0 && dueSuspects.Min is { } suspect)
         {
-            TryTake(alone, taken);
+            TryTake(suspect, taken);
         }
 
-        if (taken.Count == 0 && HeldBackUntil(now) is { } until)
+        for (; taken.Count < maxCount && due.Min is { Record.Priority: var priority }; skip = 0)
         {
-            if (next is null || until < next)
-            {
-                next = until;
-            }
-        }
-        else if (taken.Count == 0)
-        {
-            for (; taken.Count < maxCount && due.Min is { Record.Priority: var priority }; skip = 0)
-            {
-                int wanted = maxCount - taken.Count;
-                int equal = skip == 0 ? 0 : due.Take(skip + wanted).Count(job => job.Record.Priority == priority);
-                Array.ForEach([.. due.Skip(equal - wanted).Take(wanted)], job => TryTake(job, taken));
-            }
+            int wanted = maxCount - taken.Count;
+            int equal = skip == 0 ? 0 : due.Take(skip + wanted).Count(job => job.Record.Priority == priority);
+            Array.ForEach([.. due.Skip(equal - wanted).Take(wanted)], job => TryTake(job, taken));
         }
 
         return taken;
@@ -166,21 +151,6 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
             ? Nullable.Compare(x.Record.DueAt, y.Record.DueAt)
             : string.CompareOrdinal(x.Id, y.Id);
 
-    /// <summary>
-    /// Returns until when the worker takes no jobs, to become idle for one that must run alone. It returns null if the
-    /// worker may take jobs now.
-    /// </summary>
-    private DateTimeOffset? HeldBackUntil(DateTimeOffset now)
-    {
-        if (dueAlone.Min?.Record is not { } alone)
-        {
-            return null;
-        }
-
-        long waited = Math.Abs((now - (alone.DueAt ?? alone.CreatedAt)).Ticks) % HoldBackPeriod.Ticks;
-        return waited < HoldBack.Ticks ? now + HoldBack - TimeSpan.FromTicks(waited) : null;
-    }
-
     private void TryTake(StoredJob job, List<TakenJob> taken)
     {
         DueOf(job).Remove(job);
@@ -190,7 +160,7 @@ internal sealed class OpenJobs(Func<StoredJob, bool> isForWorker)
         }
     }
 
-    private SortedSet<StoredJob> DueOf(StoredJob job) => job.Record.RunsAlone ? dueAlone : due;
+    private SortedSet<StoredJob> DueOf(StoredJob job) => job.Record.IsSuspect ? dueSuspects : due;
 
     private void Withdraw(StoredJob job)
     {

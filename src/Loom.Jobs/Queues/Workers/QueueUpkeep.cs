@@ -111,6 +111,7 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
         await NoteRefusalAsync(look.EnterOrdersAsync(entering, now, stop)).ConfigureAwait(false);
         await Task.WhenAll(ids.Select(id => NoteRefusalAsync(look.RunAsync(id, [.. timers[id]], now, stop))))
             .ConfigureAwait(false);
+        await NoteRefusalAsync(worker.Ids.TrimAsync(now, stop)).ConfigureAwait(false);
         if (refusal is { } last && refusedUntil is null)
         {
             worker.Log.TimersRefused(worker.Keys.Queue, last.Message);
@@ -118,7 +119,7 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
         }
 
         refusal = null;
-        return ids.Length > 0 || cursor is not null
+        return ids.Length > 0 || cursor is not null || worker.Ids.NeedsCheck
             ? now
             : ((DateTimeOffset?[])[schedule, worker.View.FirstTimer, refusedUntil]).Min();
     }

@@ -30,9 +30,16 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     // The jobs that this worker has parked, and does not claim again. The value is the job's nonce, EndsAs and round,
     // so a cancel or a retry lets the worker try once more.
     private readonly Dictionary<string, (long, JobState?, int)> unreadable = [];
+
+    // The claims under which a handler that may run only once has begun, and whose end could not be written.
+    private readonly Dictionary<string, long> unsaved = [];
     private readonly HashSet<string> toLookAt = [];
     private QueueMirror mirror = new(keys, StoreHistory.Endless, _ => false);
     private DateTimeOffset? firstTimer;
+
+    // The id of the busy job that is suspected of crashes. There is at most one, so that a crash tells the suspects
+    // apart (rule J4).
+    private string? suspect;
 
     /// <summary>Advances when the worker may be able to claim another job.</summary>
     public AsyncStateTracker JobsChanged { get; } = new();
@@ -74,8 +81,28 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     /// <summary>Returns whether this worker is claiming, running or ending a job.</summary>
     public bool IsBusy(string id) => Locked(() => busy.ContainsKey(id));
 
+    /// <summary>
+    /// Returns whether this worker has begun the handler of a job that may run only once, under a claim that it has
+    /// failed to end. If not, a running job that names this worker has never begun: the response to its claim was lost.
+    /// </summary>
+    public bool HasBegunOnce(StoredJob job) => Locked(() => unsaved.GetValueOrDefault(job.Id) == job.CreateRevision);
+
     /// <summary>Returns whether the worker with this id has its key, and so is alive.</summary>
     public bool Lives(long worker) => Locked(() => mirror.Workers.Contains(worker));
+
+    /// <summary>
+    /// Returns whether the dead worker of a job has held another job too, which may be what has killed it.
+    /// </summary>
+    public bool HadNeighbours(StoredJob job)
+    {
+        long worker = job.Record.WorkerId;
+
+        // Another worker may have taken the other job over already.
+        bool WasHeld(JobRecord other) =>
+            (other.State == JobState.Running && other.WorkerId == worker)
+            || other.Suspects?.Contains($"{worker:x}", StringComparison.Ordinal) == true;
+        return Locked(() => mirror.Jobs.All.Any(other => other.Id != job.Id && WasHeld(other.Record)));
+    }
 
     /// <summary>
     /// Returns the schedules that are not paused. It returns none while the queue is paused, so they catch up later as
@@ -95,16 +122,22 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     /// limits. It does not choose them again until the caller calls <see cref="Return"/> for a job that it has failed
     /// to claim, or else <see cref="Leave"/>.
     /// </summary>
-    public TakenJobs Take(DateTimeOffset now, int maxCount, int skip, bool isIdle, out DateTimeOffset? next)
+    public TakenJobs Take(DateTimeOffset now, int maxCount, int skip, out DateTimeOffset? next)
     {
         lock (gate)
         {
             maxCount = Math.Min(maxCount, mirror.Control.Free(mirror.Jobs.Running, now, out next));
             List<TakenJob> jobs =
-                maxCount > 0 && !mirror.History.HasEnded ? mirror.Jobs.Take(now, maxCount, skip, isIdle, out next) : [];
+                maxCount > 0 && !mirror.History.HasEnded
+                    ? mirror.Jobs.Take(now, maxCount, skip, suspect is null, out next)
+                    : [];
             foreach (TakenJob one in jobs)
             {
                 busy.Add(one.Job.Id, null);
+                if (one.Job.Record.IsSuspect)
+                {
+                    suspect = one.Job.Id;
+                }
             }
 
             return new(jobs, mirror.Revision, mirror.History, mirror.Control);
@@ -179,6 +212,11 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     {
         lock (gate)
         {
+            if (revision == 0 && busy.GetValueOrDefault(id) is { HasBegunOnce: true, IsGone: false } held)
+            {
+                unsaved[id] = held.Fence.Revision.Number;
+            }
+
             if (revision > mirror.Revision)
             {
                 leaving.Enqueue(id, revision);
@@ -266,7 +304,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
                 mirror.Count++;
             }
 
-            Array.ForEach([.. busy.Keys, .. unreadable.Keys], Tell);
+            Array.ForEach([.. busy.Keys, .. unreadable.Keys, .. unsaved.Keys], Tell);
             ReleaseUpTo(long.MaxValue);
             LookAgain();
             JobsChanged.TryAdvance();
@@ -343,6 +381,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         if (job is null)
         {
             unreadable.Remove(id);
+            unsaved.Remove(id);
         }
     }
 
@@ -368,7 +407,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     }
 
     private bool IsForWorker(StoredJob job) =>
-        job.Record is { Kind: { } kind } record
+        job.Record is { Kind: { } kind, IsInDoubt: false } record
         && kinds?.Contains(kind) != false
         && !busy.ContainsKey(job.Id)
         && (
@@ -386,6 +425,12 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     private void Release(string id, bool offers)
     {
         busy.Remove(id);
+        if (id == suspect)
+        {
+            suspect = null;
+            JobsChanged.TryAdvance();
+        }
+
         if (mirror.Jobs.Find(id) is { } job)
         {
             mirror.Jobs.Offer(offers ? job : null);

@@ -14,23 +14,18 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     public const string Done = "done";
     public const string Waits = "waiting";
     public const string Continues = "continued";
+    public const string Fails = "failed";
+    public const string Postpones = "postponed";
 
     /// <summary>The outcome of a job's run that returns the job to its queue without using an attempt.</summary>
     public static RunEnd GivenBack { get; } = new("given_back", (job, _) => job.GivenBack());
 
     /// <summary>
-    /// The outcome of a job's run that starts the job again from the top, with no recorded steps and all its attempts.
+    /// The outcome for a stopped job that has nothing more to undo. The job becomes dead or cancelled, as its
+    /// <see cref="JobRecord.EndsAs"/> says.
     /// </summary>
-    public static RunEnd Restarted { get; } =
-        new("restarted", (job, now) =>
-            job.Restarted() with
-            {
-                State = JobState.Waiting,
-                Attempts = 0,
-                Error = null,
-                WokenAt = now,
-            }
-        );
+    public static RunEnd Stopped { get; } =
+        new("undone", (job, now) => job.Ended(job.EndsAs!.Value, now) with { HasUndo = false });
 
     /// <summary>
     /// The revision of the workflow's recorded steps on which it has based its decision to wait. If the job's record is
@@ -43,6 +38,12 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     /// the job was stopped while it ran.
     /// </summary>
     public bool IsCompletion => Outcome is Done or Continues;
+
+    /// <summary>
+    /// Whether this outcome says what has become of the handler's work. It is stored even if the worker has lost the
+    /// job, unless another worker has claimed it since (rule J17).
+    /// </summary>
+    public bool IsResult => Outcome is Done or Fails or Postpones;
 
     /// <summary>
     /// Gets the record of a job that has a mailbox, and returns a condition that fails if a signal has come which this
@@ -70,24 +71,37 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
             Change = (job, now) => more(Change(job, now), now),
         };
 
+    /// <summary>Returns this outcome with the report of the job's unfinished steps, if there is one.</summary>
+    public RunEnd Reporting(string? unfinished) =>
+        unfinished is null ? this : Then((job, _) => job with { Unfinished = JobRecord.Cut(unfinished) });
+
+    /// <summary>Returns this outcome with the reason why a retry of the job is refused, which may be null.</summary>
+    public RunEnd RefusingRetry(string? reason, bool isUndone) =>
+        Then(
+            (job, _) => job with { RetryRefusal = reason is null ? null : JobRecord.Cut(reason), IsUndone = isUndone }
+        );
+
     /// <summary>
     /// Returns the outcome of a job's run for <c>ContinueAsNewAsync</c>, which starts the job again from the top with
     /// another payload.
     /// </summary>
     public static RunEnd Continued(JobKeys keys, ReadOnlyMemory<byte> payload) =>
         new(Continues, (job, now) =>
-            (Restarted.Change(job, now) with { Payload = default, HasPayload = false }).With(payload)
+            (
+                job.Restarted() with
+                {
+                    State = JobState.Waiting,
+                    Attempts = 0,
+                    Error = null,
+                    WokenAt = now,
+                    Payload = default,
+                    HasPayload = false,
+                }
+            ).With(payload)
         )
         {
             Writes = job => [.. WritesOfContinued(keys, job, payload)],
         };
-
-    /// <summary>
-    /// Returns the outcome for a stopped job that has nothing more to undo. The job becomes dead or cancelled, as its
-    /// <see cref="JobRecord.EndsAs"/> says.
-    /// </summary>
-    public static RunEnd Undone(bool isUndone) =>
-        new("undone", (job, now) => job.Ended(job.EndsAs!.Value, now) with { HasUndo = false, IsUndone = isUndone });
 
     /// <summary>
     /// Returns the outcome of a job's run that marks the job as done, and keeps it for the time
@@ -119,21 +133,24 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     /// <param name="error">Why the attempt has failed.</param>
     /// <param name="retryAt">When the next attempt may start, or null if the job has failed for good.</param>
     public static RunEnd Failed(string error, DateTimeOffset? retryAt) =>
-        new("failed", (job, now) => job.AttemptFailed(error, retryAt, now));
+        new(Fails, (job, now) => job.AttemptFailed(error, retryAt, now));
 
     /// <summary>
     /// Returns the outcome of a run that has asked to run again later. It has not failed, so the job gets all its attempts
     /// again. Otherwise rare errors would add up, and end a job that polls for months.
     /// </summary>
     public static RunEnd Postponed(TimeSpan delay) =>
-        new("postponed", (job, now) => job.GivenBack() with { DueAt = now + delay, Attempts = 0, Suspects = null });
+        new(Postpones, (job, now) => job.GivenBack() with { DueAt = now + delay, Attempts = 0, Suspects = null });
 
     /// <summary>
     /// Returns the outcome of a job's run that suspends its workflow until <paramref name="due"/>, or until a signal or
-    /// a child wakes it.
+    /// a child wakes it. <paramref name="childDeadline"/> is the earliest deadline of its open children.
     /// </summary>
-    public static RunEnd Waiting(string what, DateTimeOffset? due, long seen) =>
-        new(Waits, (job, now) => StrandedChildren.Watched(job.Suspended(what, due), now)) { Seen = seen };
+    public static RunEnd Waiting(string what, DateTimeOffset? due, long seen, DateTimeOffset? childDeadline = null) =>
+        new(Waits, (job, now) => StrandedChildren.Watched(job.Suspended(what, due), childDeadline, now))
+        {
+            Seen = seen,
+        };
 
     /// <summary>
     /// Returns the outcome for a job that this worker's code cannot run. The job is parked: it goes back to the queue
@@ -141,6 +158,13 @@ internal sealed record RunEnd(string Outcome, Func<JobRecord, DateTimeOffset, Jo
     /// </summary>
     public static RunEnd Parked(string error) =>
         new("parked", (job, _) => job.GivenBack() with { Unread = JobRecord.Cut(error) });
+
+    /// <inheritdoc cref="JobRecord.InDoubtAbout"/>
+    public static RunEnd InDoubt(string work, string cause) => new("parked", (job, _) => job.InDoubtAbout(work, cause));
+
+    /// <inheritdoc cref="JobRecord.HandlerInterrupted"/>
+    public static RunEnd HandlerInterrupted(string cause = JobRecord.OnlyAttemptLost) =>
+        new("parked", (job, _) => job.HandlerInterrupted(cause));
 
     /// <summary>
     /// Returns the outcome that marks a job as dead, and keeps it until a person retries or skips its failed undo or

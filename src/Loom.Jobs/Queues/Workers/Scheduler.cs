@@ -9,6 +9,10 @@ internal sealed class Scheduler(WorkerParts worker)
     // When to retry each version of a schedule that could not be fired. The other schedules keep running meanwhile.
     private readonly Dictionary<(string Name, long ModRevision), DateTimeOffset> notBefore = [];
     private readonly ScheduleRepair repair = new(worker);
+    private readonly ScheduleRollback rollback = new(worker);
+
+    // The schedules for which this worker enqueues its own payload, so that it logs that once and not for each job.
+    private readonly HashSet<string> rolledBack = [];
 
     /// <summary>
     /// Fires the schedules that are due. Returns when to call this again unless a schedule changes first, or null if
@@ -27,7 +31,7 @@ internal sealed class Scheduler(WorkerParts worker)
         {
             try
             {
-                due.Add(Timetable.Fire(worker.Keys, one.Schedule, one.Revision, now), one);
+                due.Add(await PlanAsync(one.Schedule, one.Revision, now, stop).ConfigureAwait(false), one);
             }
             catch (ArgumentException exception)
             {
@@ -58,6 +62,29 @@ internal sealed class Scheduler(WorkerParts worker)
             .Select(next => (DateTimeOffset?)next)
             .Append(repair.DueAt)
             .Min();
+    }
+
+    private async ValueTask<Transaction> PlanAsync(
+        JobSchedule stored,
+        long revision,
+        DateTimeOffset now,
+        CancellationToken stop
+    )
+    {
+        JobSchedule? standIn = await rollback.FindStandInAsync(stored, stop).ConfigureAwait(false);
+        if (standIn is null)
+        {
+            rolledBack.Remove(stored.Name);
+            return Timetable.Fire(worker.Keys, stored, revision, now);
+        }
+
+        if (rolledBack.Add(stored.Name))
+        {
+            worker.Log.ScheduleRolledBack(stored.Name, worker.Keys.Queue, stored.Options.Kind!);
+        }
+
+        JobSchedule schedule = await rollback.WithoutStuckJobAsync(stored, stop).ConfigureAwait(false);
+        return Timetable.Fire(worker.Keys, schedule, revision, now, standIn);
     }
 
     private async Task<LoomException?> SendAsync(Transaction write)

@@ -14,39 +14,14 @@ namespace Loom.Jobs;
 /// <param name="store">The worker's store.</param>
 /// <param name="lease">The lease of the worker's key.</param>
 /// <param name="timeout">The silence after which the worker gives the lease up.</param>
-/// <param name="notBefore">The monotonic time before which the worker sends no heartbeat.</param>
 /// <param name="isBusy">Returns whether the worker is claiming or holding a job.</param>
-/// <param name="maxHandlers">How many handlers of the worker may block a thread at once.</param>
-internal sealed class WorkerHeartbeat(
-    ILoomStore store,
-    RenewedLease lease,
-    TimeSpan timeout,
-    TimeSpan notBefore,
-    Func<bool> isBusy,
-    int maxHandlers
-)
+internal sealed class WorkerHeartbeat(ILoomStore store, RenewedLease lease, TimeSpan timeout, Func<bool> isBusy)
 {
-    // An object and not a Lock, because the thread sleeps on its monitor.
-    private readonly object gate = new();
-    private TimeSpan? silentSince;
+    private readonly Lock gate = new();
     private bool isRunning;
     private bool hasClaimed;
 
-    public static TimeSpan Now => BootTime.Instance.GetElapsedTime(0);
-
-    /// <summary>
-    /// When the last confirmed heartbeat was sent, if the lease was then lost for lack of further ones. Otherwise null.
-    /// </summary>
-    public TimeSpan? SilentSince
-    {
-        get
-        {
-            lock (gate)
-            {
-                return silentSince;
-            }
-        }
-    }
+    private static TimeSpan Now => BootTime.Instance.GetElapsedTime(0);
 
     /// <summary>Starts the heartbeats, unless they are running. Call it before each claim.</summary>
     public void NoteClaim()
@@ -64,17 +39,9 @@ internal sealed class WorkerHeartbeat(
 
     private void Run()
     {
-        using SpareThreads spare = new(maxHandlers);
-        while (Now < notBefore && lease.Lives)
-        {
-            spare.Check();
-            Sleep(timeout);
-        }
-
         HeartbeatPlan plan = new(timeout, Now);
-        while (true)
+        while (!lease.Lost.IsCancellationRequested)
         {
-            // After a pause, the news that the lease has ended may come first. The plan must still note the silence.
             TimeSpan now = Now;
             HeartbeatOrder order = Decide(plan, now);
             switch (order)
@@ -85,13 +52,13 @@ internal sealed class WorkerHeartbeat(
                     lease.Lose("no heartbeat was confirmed in time");
                     return;
                 case HeartbeatOrder.Beat or HeartbeatOrder.Withdraw when lease.Lives:
-                    spare.Check();
                     _ = SendAsync(plan, order, now);
-                    Sleep(plan.NextAt - Now);
                     break;
                 default:
-                    return;
+                    break;
             }
+
+            Sleep(plan.NextAt - Now);
         }
     }
 
@@ -103,11 +70,6 @@ internal sealed class WorkerHeartbeat(
             HeartbeatOrder order = plan.Next(now, holdsJobs || hasClaimed);
             hasClaimed = false;
             isRunning = order != HeartbeatOrder.Rest;
-            if (order == HeartbeatOrder.GiveUp)
-            {
-                silentSince = plan.TrustedFrom;
-            }
-
             return order;
         }
     }
@@ -140,11 +102,7 @@ internal sealed class WorkerHeartbeat(
         }
     }
 
-    private void Sleep(TimeSpan time)
-    {
-        lock (gate)
-        {
-            Monitor.Wait(gate, Math.Max(0, (int)Math.Ceiling(time.TotalMilliseconds)));
-        }
-    }
+    /// <summary>Blocks this thread for the given time, or until the lease is lost or given up.</summary>
+    private void Sleep(TimeSpan time) =>
+        lease.Lost.WaitHandle.WaitOne(Math.Max(0, (int)Math.Ceiling(time.TotalMilliseconds)));
 }

@@ -3,7 +3,6 @@ using System.Text.Json;
 using DotNext.Threading;
 using Loom.Core.Locks;
 using Loom.Core.Model;
-using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;
 
@@ -18,21 +17,21 @@ namespace Loom.Jobs;
 /// <para>While the worker holds jobs, <see cref="WorkerHeartbeat"/> lets the leader notice its death before the TTL has
 /// passed.</para>
 /// </remarks>
-internal sealed class WorkerLease(
-    ILoomStore store,
-    JobKeys keys,
-    JobWorkerOptions options,
-    Func<bool> isBusy,
-    ILogger log
-) : IAsyncDisposable
+internal sealed class WorkerLease(ILoomStore store, JobKeys keys, JobWorkerOptions options, Func<bool> isBusy)
+    : IAsyncDisposable
 {
+    /// <summary>A shorter lease would not last through a change of leader while its worker is idle.</summary>
+    private static readonly TimeSpan MinTimeToLive = TimeSpan.FromSeconds(4);
+
     private readonly AsyncLock turn = AsyncLock.Exclusive();
     private readonly AsyncStateTracker lost = new();
-    private readonly HeartbeatBackoff backoff = new();
     private volatile Registration? current;
     private bool isDisposed;
 
     public long WorkerId { get; } = Random.Shared.NextInt64(1, long.MaxValue);
+
+    /// <summary>Heartbeats count real time, so a worker on a test's clock sends none.</summary>
+    private bool SendsHeartbeats => store.Time is StoreTime;
 
     /// <summary>
     /// Returns the lease for a new claim. If the worker has no live lease, it first gets one, and puts its key under
@@ -107,9 +106,7 @@ internal sealed class WorkerLease(
 
     private async ValueTask<Registration> RegisterAsync(CancellationToken token)
     {
-        RenewedLease lease = await RenewedLease
-            .GrantAsync(store, options.LeaseTimeToLive, store.Time, token)
-            .ConfigureAwait(false);
+        RenewedLease lease = await GrantAsync(token).ConfigureAwait(false);
         try
         {
             // Ask only after the grant, because a member that has no state yet knows neither its epoch nor its name.
@@ -125,12 +122,16 @@ internal sealed class WorkerLease(
                     ?.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
                     ?.InformationalVersion,
                 Kinds = options.Kinds?.Order(StringComparer.Ordinal).ToArray(),
+                Schedules = options.Schedules is []
+                    ? null
+                    : [.. options.Schedules.Select(one => HostSchedule.MarkOf(one.Schedule))],
             };
             byte[] value = JsonSerializer.SerializeToUtf8Bytes(self, JobJson.Default.JobWorkerInfo);
             await store
                 .PutAsync(new PutOperation(keys.WorkerKey(WorkerId), value) { Lease = new LeaseId(lease.Id) }, token)
                 .ConfigureAwait(false);
-            return new Registration(lease, self.Name, info.Epoch, HeartbeatOf(lease));
+            WorkerHeartbeat? heartbeat = SendsHeartbeats ? new(store, lease, options.SilenceTimeout, isBusy) : null;
+            return new Registration(lease, self.Name, info.Epoch, heartbeat);
         }
         catch
         {
@@ -139,24 +140,19 @@ internal sealed class WorkerLease(
         }
     }
 
-    /// <summary>Returns the heartbeats for a new lease, or null if the worker relies on its TTL alone.</summary>
-    private WorkerHeartbeat? HeartbeatOf(RenewedLease lease)
+    private ValueTask<RenewedLease> GrantAsync(CancellationToken token)
     {
-        // Heartbeats count real time, so a store with a test's clock has none.
-        if (store.Time is not StoreTime || options.EffectiveSilenceTimeout is not { } timeout)
+        TimeSpan timeout = options.SilenceTimeout;
+        if (!SendsHeartbeats)
         {
-            return null;
+            // The lease stands in for the heartbeats: it is renewed as often, and ends when the leader would end it.
+            TimeSpan life = TimeSpan.FromSeconds(Math.Ceiling(timeout.TotalSeconds * 11 / 10));
+            return RenewedLease.GrantAsync(store, life, store.Time, token, HeartbeatPlan.BeatsPerTimeout);
         }
 
-        // A worker that is back so soon was only slow. After a longer outage, it would have lost its lease anyway.
-        TimeSpan now = WorkerHeartbeat.Now;
-        if (now - current?.Heartbeat?.SilentSince < options.LeaseTimeToLive + timeout)
-        {
-            TimeSpan pause = backoff.NoteFalseAlarm(now);
-            log.HeartbeatsMissed(keys.Queue, timeout, pause);
-        }
-
-        return new WorkerHeartbeat(store, lease, timeout, backoff.Until, isBusy, options.MaxConcurrency);
+        // Just before a renewal, its holder trusts a lease for only 57 % of the TTL. That must outlast the timeout.
+        TimeSpan timeToLive = 2 * timeout > MinTimeToLive ? 2 * timeout : MinTimeToLive;
+        return RenewedLease.GrantAsync(store, timeToLive, store.Time, token);
     }
 
     /// <summary>

@@ -7,9 +7,8 @@ namespace Loom.Jobs;
 /// thread-safe.
 /// </summary>
 /// <remarks>
-/// A job that must run alone takes all places, so that no other job starts beside it (rule J4). A job whose handler has
-/// returned frees its place while its end is being written. Up to <paramref name="capacity"/> jobs may be ending in
-/// that way, and further ones count as running.
+/// A job whose handler has returned frees its place while its end is being written. Up to <paramref name="capacity"/>
+/// jobs may be ending in that way, and further ones count as running.
 /// </remarks>
 /// <param name="changed">Advances when a full worker has room again, and when the last job has left.</param>
 /// <param name="capacity">How many handlers may run at once.</param>
@@ -42,14 +41,13 @@ internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
         }
     }
 
-    public void Enter(bool isAlone) => Add(isAlone ? capacity : 1, 0);
+    public void Enter(int count) => Add(count, 0);
 
-    public void Leave(bool wasAlone) => Add(wasAlone ? -capacity : -1, 0);
+    public void Leave(int count) => Add(-count, 0);
 
     /// <summary>
     /// Stops counting a job as running once its handler has returned, and counts it as ending until its outcome is
-    /// stored. It must not be a job that runs alone. Call <see cref="LeaveEnded"/> afterwards, in place of
-    /// <see cref="Leave"/>.
+    /// stored. Call <see cref="LeaveEnded"/> afterwards, in place of <see cref="Leave"/>.
     /// </summary>
     public void BeginEnding() => Add(-1, 1);
 
@@ -71,7 +69,7 @@ internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
             waiting++;
         }
 
-        Leave(wasAlone: false);
+        Leave(1);
         return true;
     }
 

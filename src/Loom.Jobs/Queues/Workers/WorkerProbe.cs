@@ -41,7 +41,7 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueWatch watch, QueueUpk
                 Load is { IsIdle: true } && claims.IdleUntil() is var next && Load.IsIdle && worker.Hooks.IsIdle
                     ? next
                     : DateTimeOffset.MinValue;
-            if ((claim < until ? claim : until) > worker.Store.Time.GetUtcNow() + worker.Options.LeaseTimeToLive)
+            if ((claim < until ? claim : until) > worker.Store.Time.GetUtcNow() + worker.Options.SilenceTimeout)
             {
                 await worker.Lease.ReleaseAsync().ConfigureAwait(false);
             }

@@ -86,16 +86,45 @@ internal static partial class JobCommands
                 }
                 else if (!JobKeys.IsName(name) || !await queue.SetSchedulePausedAsync(name, isPaused, token))
                 {
-                    throw new CommandException(
-                        ExitCode.NotFound,
-                        $"the queue {queue.Name} has no schedule '{name}'",
-                        "loom jobs schedules shows the names"
-                    );
+                    throw NoSuchSchedule(queue, name);
                 }
             },
             parsed => parsed.GetValue(schedule) is null
         );
     }
+
+    private static Command Trigger(CommandLineOptions common)
+    {
+        Command command = new("trigger", "Run a schedule now, and print the id of its job; its next time stays");
+        Argument<string> schedule = command.Argument<string>("schedule", "the schedule's name");
+        return OnQueue(common, command, async (parsed, session, queue) =>
+        {
+            string name = parsed.GetRequiredValue(schedule);
+            try
+            {
+                string? id = JobKeys.IsName(name)
+                    ? await queue.TriggerScheduleAsync(name, session.CancellationToken)
+                    : null;
+                session.Data.LineOrJson(id ?? throw NoSuchSchedule(queue, name), new JobTriggerOutput(id));
+            }
+            catch (LoomException skip) when (skip.Code == LoomErrorCode.JobAlreadyExists)
+            {
+                throw new CommandException(
+                    ExitCode.CompareFailed,
+                    skip.Text,
+                    "loom jobs show says what that job does",
+                    LoomError.NameOf(skip.Code)
+                );
+            }
+        });
+    }
+
+    private static CommandException NoSuchSchedule(JobQueue queue, string name) =>
+        new(
+            ExitCode.NotFound,
+            $"the queue {queue.Name} has no schedule '{name}'",
+            "loom jobs schedules shows the names"
+        );
 
     private static Command Limit(CommandLineOptions common)
     {

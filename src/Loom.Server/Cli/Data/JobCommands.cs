@@ -21,45 +21,37 @@ internal static partial class JobCommands
             List(common),
             Show(common),
             Export(common),
-            Change(
-                common,
-                new(
-                    "retry",
-                    "Let a job go on, or all that match; an undone job begins anew, and a failed undo is only repeated"
-                ),
-                (queue, id, token) => queue.RetryAsync(id, token),
-                "only a waiting, parked, dead or cancelled job can be retried; for a child, its parent must be one",
-                (queue, filter, token) =>
-                    filter.State is null
-                        ? throw CommandException.Usage("a retry of many jobs needs --state", "add --state dead")
-                        : queue.RetryAllAsync(filter, token)
-            ),
+            Retry(common),
+            Restart(common),
+            Confirm(common),
             Change(
                 common,
                 new("cancel", "Cancel a job, or all that match, with their children, and undo their steps"),
-                (queue, id, token) => queue.CancelAsync(id, token),
+                (_, queue, id, token) => queue.CancelAsync(id, token),
                 "it has nothing left to stop or undo, or it is being stopped; loom jobs terminate ends it by force",
-                (queue, filter, token) => queue.CancelAllAsync(filter, token)
+                (_, session, queue, filter) => queue.CancelAllAsync(filter, session.CancellationToken)
             ),
             Terminate(common),
             Change(
                 common,
-                new("skip-undo", "Count a failed undo as done by hand, and go on with the earlier ones"),
-                (queue, id, token) => queue.SkipFailedUndoAsync(id, token),
-                "name a job whose undo has failed; for a child, name the topmost job"
+                new("skip-undo", "Count a failed undo or an unfinished step as dealt with by hand"),
+                (_, queue, id, token) => queue.SkipFailedUndoAsync(id, token),
+                "name a job whose undo has failed, or that reports an unfinished step; for a child, name the topmost job"
             ),
             Change(
                 common,
                 new("remove", "Forget a job that has ended, with its payload and steps; nothing is undone"),
-                (queue, id, token) => queue.RemoveAsync(id, token),
+                (_, queue, id, token) => queue.RemoveAsync(id, token),
                 "cancel it first"
             ),
             Signal(common),
+            DropSignal(common),
             Pause(common),
             Resume(common),
             Limit(common),
             Purge(common),
             Schedules(common),
+            Trigger(common),
         };
 
     private static Command List(CommandLineOptions common)
@@ -130,9 +122,9 @@ internal static partial class JobCommands
     private static Command Change(
         CommandLineOptions common,
         Command command,
-        Func<JobQueue, string, CancellationToken, Task<bool>> change,
+        Func<ParseResult, JobQueue, string, CancellationToken, Task<bool>> change,
         string fix,
-        Func<JobQueue, JobFilter, CancellationToken, Task<long>>? changeAll = null
+        Func<ParseResult, CommandSession, JobQueue, JobFilter, Task<long>>? changeAll = null
     )
     {
         JobFilterOptions? options = changeAll is null ? null : new(command);
@@ -151,13 +143,14 @@ internal static partial class JobCommands
 
             if (id is null)
             {
-                long count = await changeAll!(queue, filter, session.CancellationToken);
+                long count = await changeAll!(parsed, session, queue, filter);
+                await NoteLeftOutAsync(session, queue, filter, command.Name == "retry");
                 session.Data.LineOrJson(
                     count.ToString(CultureInfo.InvariantCulture),
                     new JobChangeOutput(count > 0, count)
                 );
             }
-            else if (await change(queue, id, session.CancellationToken))
+            else if (await change(parsed, queue, id, session.CancellationToken))
             {
                 session.Data.LineOrJson("OK", new JobChangeOutput(Changed: true));
             }
@@ -191,15 +184,38 @@ internal static partial class JobCommands
         });
     }
 
+    private static Command DropSignal(CommandLineOptions common)
+    {
+        Command command = new(
+            "drop-signal",
+            "Delete the unreadable signal for which a job is parked; send the right one first"
+        );
+        Argument<string> name = command.Argument<string>("name", "the signal's name, from the job's error");
+        return Change(
+            common,
+            command,
+            (parsed, queue, id, token) => queue.DropSignalAsync(id, parsed.GetRequiredValue(name), token),
+            "loom jobs show names the signal, if the job is parked for one"
+        );
+    }
+
     private static Command Signal(CommandLineOptions common)
     {
-        Command command = new("signal", "Send a job a signal; each call is a new one, unless you give --signal-id");
+        Command command = new(
+            "signal",
+            "Send a job a signal; each call is a new one, unless you give --deduplication-id"
+        );
         Argument<string> kind = command.Argument<string>(
             "kind",
             "the [JobKind] of the signal's type, or else the type's full name"
         );
-        Option<string?> signalId = new("--signal-id") { Description = "the job ignores a second signal with this id" };
-        command.Add(signalId);
+        Option<string?> key = new("--signal-key") { Description = "the key of the wait: for 'parcel/a#1', it is a" };
+        Option<string?> deduplicationId = new("--deduplication-id")
+        {
+            Description = "the job ignores a second signal with this id",
+        };
+        command.Add(key);
+        command.Add(deduplicationId);
         Argument<string> value = command.Argument<string>("value", "its value, as JSON");
         return OnJob(common, command, writes: true, async (parsed, session, queue, id) =>
         {
@@ -212,7 +228,11 @@ internal static partial class JobCommands
                     id!,
                     parsed.GetRequiredValue(kind),
                     json,
-                    parsed.GetValue(signalId),
+                    new SignalOptions
+                    {
+                        Key = parsed.GetValue(key),
+                        DeduplicationId = parsed.GetValue(deduplicationId),
+                    },
                     session.CancellationToken
                 );
             }
@@ -225,11 +245,18 @@ internal static partial class JobCommands
             }
             catch (ArgumentException exception) when (exception.ParamName == "kind")
             {
-                throw CommandException.Usage("this is not a signal's kind", "loom jobs show says what the job awaits");
+                throw CommandException.Usage(
+                    "this is not a signal's kind",
+                    "for the wait 'parcel/a#1', write: parcel --signal-key a"
+                );
             }
-            catch (ArgumentException exception) when (exception.ParamName == "signalId")
+            catch (ArgumentException exception) when (exception.ParamName == "key")
             {
-                throw CommandException.Usage("this is not a signal's id", "use 1 to 512 characters");
+                throw CommandException.Usage("this is not a signal's key", "loom jobs show says what the job awaits");
+            }
+            catch (ArgumentException exception) when (exception.ParamName == nameof(SignalOptions.DeduplicationId))
+            {
+                throw CommandException.Usage("this is not a deduplication id", "use 1 to 512 characters");
             }
             catch (LoomException refusal) when (refusal.Code == LoomErrorCode.SignalRefused)
             {
@@ -304,7 +331,7 @@ internal static partial class JobCommands
         new(
             ExitCode.NotFound,
             $"the queue {queue.Name} has no job {id}",
-            "loom jobs list shows the jobs; one that is done is forgotten after an hour by default"
+            "loom jobs list shows the jobs; one that is done is forgotten after an hour by default, or a week if a caller chose its id"
         );
 
     /// <summary>Sets an action that reads queues: the one that the user has named, or else all of them.</summary>

@@ -17,11 +17,15 @@ internal sealed class JobFilterOptions
         Description = "only jobs with this order key or concurrency key",
     };
     private readonly Option<string?> error = new("--error") { Description = "only jobs whose error has this text" };
+    private readonly Option<bool> halfDone = new("--half-done")
+    {
+        Description = "only jobs with an undo that is not done, or with an unfinished step",
+    };
 
     public JobFilterOptions(Command command, bool needsState = false)
     {
         state.Required = needsState;
-        foreach (Option option in (Option[])[state, prefix, kind, key, error])
+        foreach (Option option in (Option[])[state, prefix, kind, key, error, halfDone])
         {
             command.Add(option);
         }
@@ -36,6 +40,7 @@ internal sealed class JobFilterOptions
             Kind = Text(kind),
             OrderOrConcurrencyKey = Text(key),
             ErrorContains = Text(error),
+            IsHalfDone = parsed.GetValue(halfDone) ? true : null,
         };
 
         // Refuse an empty text, so that a variable that a script forgot to set does not select all jobs.

@@ -27,6 +27,9 @@ internal sealed record JobOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Deadline,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? EndsAs,
     bool IsUndone,
+    bool IsHalfDone,
+    bool IsOutcomeUnknown,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? RetryRefusal,
     IReadOnlyList<JobFailureOutput> Failures
 ) : IJsonOutput
 {
@@ -52,6 +55,9 @@ internal sealed record JobOutput(
             JobTable.Text(job.Deadline),
             job.EndsAs is { } end ? JobTable.Text(end) : null,
             job.IsUndone,
+            job.IsHalfDone,
+            job.IsOutcomeUnknown,
+            job.RetryRefusal,
             [
                 .. job.Failures.Select(one => new JobFailureOutput(
                     one.Attempt,
@@ -125,6 +131,9 @@ internal readonly struct WorkerOutput(string queue, JobWorkerInfo worker) : IJso
 
 /// <summary>The JSON output of <c>loom jobs purge</c>.</summary>
 internal sealed record JobPurgeOutput(long Removed) : IJsonOutput;
+
+/// <summary>The JSON output of <c>loom jobs trigger</c>.</summary>
+internal sealed record JobTriggerOutput(string Id) : IJsonOutput;
 
 /// <summary>One queue in the output of <c>loom jobs status</c>.</summary>
 internal readonly struct QueueOutput(string queue, JobQueueStatus status, UnservedJobs unserved) : IJsonOutput

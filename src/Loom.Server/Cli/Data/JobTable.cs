@@ -66,6 +66,7 @@ internal static class JobTable
             ("state", Text(info.State)),
             ("kind", Printable(info.Kind)),
             ("undo", Undo(info)),
+            ("retry", info.RetryRefusal is { } reason ? $"refused. {Printable(reason)}" : null),
             ("waits for", WaitsFor(info)),
             ("parent", Printable(info.ParentId)),
             ("order key", Printable(info.OrderKey)),
@@ -160,14 +161,19 @@ internal static class JobTable
         };
 
     private static string WaitsFor(JobInfo job) =>
-        job.State == JobState.Parked ? "a fixed version" : Printable(job.WaitDescription);
+        job switch
+        {
+            { IsOutcomeUnknown: true } => "a person: confirm, retry or cancel it",
+            { State: JobState.Parked } => "a fixed version",
+            _ => Printable(job.WaitDescription),
+        };
 
     private static string? Undo(JobInfo job) =>
         job switch
         {
             { EndsAs: not null, State: JobState.Dead } => "FAILED; a retry repeats only the undo",
             { EndsAs: { } end } => $"under way; then the job is {Text(end)}",
-            { IsUndone: true } => "done; a retry begins anew",
+            { IsUndone: true } => "done",
             _ => null,
         };
 

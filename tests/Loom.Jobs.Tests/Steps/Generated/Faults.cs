@@ -16,13 +16,10 @@ internal sealed class Faults
         this.queue = queue;
         this.random = random;
         Dictionary<string, Part> parts = body.All.ToDictionary(part => part.Name);
-        queue["main"] = job => new Interpreter(job, Attempt).RunJobAsync(parts[job.GetPayload<string>()]);
+        queue["main"] = job => new Interpreter(job, StepAsync).RunJobAsync(parts[job.GetPayload<string>()]);
         queue.Test.KillsWorkerAfterEachStep = random.Next(4) == 0;
         worker = queue.Start(Configure);
     }
-
-    /// <summary>Whether the steps that were refused succeed from now on.</summary>
-    public bool IsMended { get; set; }
 
     private void Configure(JobWorkerOptions options)
     {
@@ -33,6 +30,25 @@ internal sealed class Faults
             job.Error!.Contains("A retry repeats", StringComparison.Ordinal)
                 ? queue.Jobs.RetryAsync(job.Id, CancellationToken.None)
                 : Task.CompletedTask;
+    }
+
+    private Task<string> StepAsync(WorkflowContext job, Part step)
+    {
+        return step.HasUndo
+            ? job.StepAsync(
+                step.Name,
+                step.Name,
+                (name, _) => ActAsync(name, isUndo: false),
+                (name, _, _) => ActAsync(name, isUndo: true)
+            )
+            : job.StepAsync(step.Name, _ => ActAsync(step.Name, isUndo: false));
+
+        Task<string> ActAsync(string name, bool isUndo)
+        {
+            Attempt(step, isUndo);
+            job.CommitWithStep(t => t.Put((isUndo ? "undid/" : "did/") + name, 1));
+            return Task.FromResult(name + " ");
+        }
     }
 
     private void Attempt(Part step, bool isUndo)
@@ -53,7 +69,7 @@ internal sealed class Faults
             }
 
             bool breaks = (isUndo ? step.UndoBreaksOnce : step.BreaksOnce) && broken.Add((step.Name, isUndo));
-            if (breaks || (step.Statement == Statement.Refused && !IsMended))
+            if (breaks || step.Statement == Statement.Refused)
             {
                 throw new JobFailedException("Refused.");
             }

@@ -8,14 +8,14 @@ namespace Loom.Jobs.Tests.Steps.Generated;
 /// <summary>
 /// Goal: each workflow takes and undoes exactly the steps that the guide promises.
 /// Method: a seed draws a workflow, and a cancel or a deadline. It runs while steps throw, workers die, and undos and
-/// clean-ups fail until they are retried. <see cref="Model"/> says what must come of it. A job that has failed is then
-/// retried. LOOM_WORKFLOWS sets the number of seeds.
+/// clean-ups fail until they are retried. <see cref="Model"/> says what must come of it.
+/// LOOM_WORKFLOWS sets the number of seeds.
 /// </summary>
 [OnEachStore]
 [Needs(Need.Memory)]
 public sealed class GeneratedWorkflowTests
 {
-    private static IEnumerable<int> Seeds() =>
+    internal static IEnumerable<int> Seeds() =>
         Enumerable.Range(
             1,
             int.TryParse(Environment.GetEnvironmentVariable("LOOM_WORKFLOWS"), out int count) ? count : 24
@@ -29,7 +29,7 @@ public sealed class GeneratedWorkflowTests
         (Part body, int stop, Outcome expected) = Draw(random);
         bool isDeadline = stop != Model.Never && random.Next(3) == 0;
         await using StepQueue queue = new();
-        Faults faults = new(queue, body, random);
+        _ = new Faults(queue, body, random);
         DateTimeOffset start = queue.Test.Time.GetUtcNow();
         await queue.Jobs.EnqueueAsync(
             body.Name,
@@ -63,11 +63,6 @@ public sealed class GeneratedWorkflowTests
         Assert.That((info.State, info.EndsAs), Is.EqualTo((state, (JobState?)null)), story);
         Assert.That(Effects(queue, "did/"), Is.EquivalentTo(expected.Done.Select(step => step.Name)), story);
         Assert.That(Effects(queue, "undid/"), Is.EquivalentTo(expected.Undone.Select(step => step.Name)), story);
-        if (state != JobState.Done && !isDeadline)
-        {
-            faults.IsMended = true;
-            await CheckRetryAsync(queue, body, story);
-        }
 
         Task<JobInfo> RunUntilAsync(double hour) =>
             queue.RunAsync(TimeSpan.FromTicks(Math.Max(0, (start.AddHours(hour) - queue.Test.Time.GetUtcNow()).Ticks)));
@@ -86,46 +81,6 @@ public sealed class GeneratedWorkflowTests
             {
                 return (body, stop, expected);
             }
-        }
-    }
-
-    /// <summary>
-    /// After a retry other branches may win. But each step that the job counts on must be in effect once, and no step
-    /// of a loser.
-    /// </summary>
-    private static async Task CheckRetryAsync(StepQueue queue, Part body, string story)
-    {
-        bool continuesAfterCancel = await queue.InfoAsync() is { State: JobState.Cancelled, IsUndone: false };
-        IEnumerable<JobStep> failedBefore = (await queue.Jobs.ListStepsAsync(Id)).Where(step =>
-            step.State == JobState.Dead
-        );
-        await queue.Jobs.RetryAsync(Id);
-        JobInfo info = await queue.RunAsync(TimeSpan.FromDays(1000));
-        if (continuesAfterCancel && info is { State: JobState.Dead, IsUndone: true })
-        {
-            // Task.WhenAll has held a failure from before the cancel, and has thrown it only now.
-            Assert.That(
-                failedBefore.Any(step => info.Error!.Contains($"'{step.Name}' has failed", StringComparison.Ordinal)),
-                $"{info.Error} {story}"
-            );
-            await queue.Jobs.RetryAsync(Id);
-            info = await queue.RunAsync(TimeSpan.FromDays(1000));
-        }
-
-        Assert.That(
-            info.State,
-            Is.EqualTo(JobState.Done),
-            $"After a retry: {info.WaitDescription} {info.Error} {story}"
-        );
-        string[] result = (await queue.EndAsync()).GetResult<string>()!.Split(' ');
-        foreach (string step in body.All.Where(part => part.HasUndo).Select(part => part.Name))
-        {
-            int inEffect = Effects(queue, "did/").Count(step.Equals) - Effects(queue, "undid/").Count(step.Equals);
-            Assert.That(
-                inEffect,
-                Is.InRange(result.Contains(step) ? 1 : 0, result.Contains("-" + step) ? 0 : 1),
-                $"After a retry: {step} {story}"
-            );
         }
     }
 

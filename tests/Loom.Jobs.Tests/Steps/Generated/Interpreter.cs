@@ -2,12 +2,12 @@ namespace Loom.Jobs.Tests.Steps.Generated;
 
 /// <summary>Runs a generated workflow as a real one. Each replay has its own object.</summary>
 /// <param name="job">The job.</param>
-/// <param name="attempt">Is called in each attempt with the step and whether this is its undo. It may throw.</param>
-internal sealed class Interpreter(WorkflowContext job, Action<Part, bool> attempt)
+/// <param name="step">Calls a step on the job, and returns its name and a space.</param>
+internal sealed class Interpreter(WorkflowContext job, Func<WorkflowContext, Part, Task<string>> step)
 {
     private readonly HashSet<string> signals = [];
 
-    /// <summary>Sets the job's result to the names of the steps that it counts on, and of those that have lost, after a '-'.</summary>
+    /// <summary>Sets the job's result to the names of the steps that it counts on.</summary>
     public async Task RunJobAsync(Part body)
     {
         job.OnSignal<Approval>(signal => signals.Add(signal.By));
@@ -39,7 +39,7 @@ internal sealed class Interpreter(WorkflowContext job, Action<Part, bool> attemp
             case Statement.Finally:
                 return await FinallyAsync(part);
             default:
-                return await StepAsync(part);
+                return await step(job, part);
         }
     }
 
@@ -60,8 +60,7 @@ internal sealed class Interpreter(WorkflowContext job, Action<Part, bool> attemp
             part.Name,
             part.Parts.Select<Part, Func<Task<string>>>(one => () => RunAsync(one))
         );
-        IEnumerable<Part> lost = part.Parts.Where((_, index) => index != winner.Index).SelectMany(one => one.All);
-        return winner.Value + string.Concat(lost.Select(one => $"-{one.Name} "));
+        return winner.Value;
     }
 
     private async Task<string> CatchAsync(Part part)
@@ -85,25 +84,6 @@ internal sealed class Interpreter(WorkflowContext job, Action<Part, bool> attemp
         finally
         {
             await job.CleanUpAsync(part.Name, () => RunAsync(part.Parts[1]));
-        }
-    }
-
-    private Task<string> StepAsync(Part step)
-    {
-        return step.HasUndo
-            ? job.StepAsync(
-                step.Name,
-                step.Name,
-                (name, _) => ActAsync(name, isUndo: false),
-                (name, _, _) => ActAsync(name, isUndo: true)
-            )
-            : job.StepAsync(step.Name, _ => ActAsync(step.Name, isUndo: false));
-
-        Task<string> ActAsync(string name, bool isUndo)
-        {
-            attempt(step, isUndo);
-            job.CommitWithStep(t => t.Put((isUndo ? "undid/" : "did/") + name, 1));
-            return Task.FromResult(name + " ");
         }
     }
 }

@@ -111,8 +111,7 @@ internal sealed class Model
         IsAmbiguous |= ends.Count(one => one.Hour == first.Hour) > 1;
         IEnumerable<Outcome> others = part
             .Parts.Where((_, index) => !ReferenceEquals(ends[index], first))
-            .Select(one => Run(one, start, first.Hour))
-            .Select(one => isRace ? one.WithAllUndone() : one);
+            .Select(one => Run(one, start, first.Hour));
         return Outcome.Join(first.State, [first, .. others]);
     }
 }

@@ -5,7 +5,7 @@ internal enum Statement
 {
     Step,
 
-    /// <summary>A step that fails for good, until the whole job is retried.</summary>
+    /// <summary>A step that fails for good, until an operator has mended its cause.</summary>
     Refused,
     Delay,
 

@@ -82,6 +82,10 @@ internal sealed class Snippet(Document document)
 
                         private Task<string> PayAsync(WorkflowContext job, string name = "pay") => job.StepAsync(name, ct => shop.DoAsync(name));
 
+                        private Task PauseAsync(WorkflowContext job, string name = "pause") => job.DelayAsync(name, Hour);
+
+                        private Task BookAsync(WorkflowContext job, string name = "book") => job.StepAsync(name, _ => shop.DoAsync(name), undo: _ => shop.DoAsync($"undo {name}"));
+
                         private static string Stamp() => $"{DateTime.UtcNow}";
                     }
                     """

@@ -14,9 +14,12 @@ internal sealed class Story(LoomTestStore test, Type workflow)
 {
     private const string Id = "order";
 
+    private static readonly Order Payload = new(Id, ["a", "b", "c"], default);
+
     private readonly JobQueue jobs = test.Store.Jobs("orders");
     private readonly ConcurrentDictionary<string, Func<Exception>> failures = [];
     private readonly ConcurrentQueue<(string Key, string Action)> done = [];
+    private readonly List<string> payees = ["a", "b"];
     private int price = 100;
 
     /// <summary>Checks each story twice: on one worker, and with a takeover and a replay after each step.</summary>
@@ -58,8 +61,10 @@ internal sealed class Story(LoomTestStore test, Type workflow)
         await stop.CancelAsync();
         await worker;
 
+        // A job that is done must not call for a person, unless its story says so.
+        string state = info is { State: JobState.Done, IsHalfDone: true } ? "Half done" : $"{info.State}";
         Assert.That(
-            $"{info.State}: {ActionsGroupedLike(halves[1])}".TrimEnd(),
+            $"{state}: {ActionsGroupedLike(halves[1])}".TrimEnd(),
             Is.EqualTo(halves[1]),
             $"{story}\nkills: {test.KillsWorkerAfterEachStep}, error: {info.Error}\n{code}"
         );
@@ -70,7 +75,7 @@ internal sealed class Story(LoomTestStore test, Type workflow)
         switch (verb)
         {
             case "start":
-                await jobs.EnqueueAsync(new Order(Id, ["a", "b", "c"], default), new JobOptions { Id = Id });
+                await jobs.EnqueueAsync(Payload, new JobOptions { Id = Id });
                 break;
             case "hours":
                 await test.RunJobsAsync(TimeSpan.FromHours(double.Parse(argument, CultureInfo.InvariantCulture)));
@@ -81,14 +86,35 @@ internal sealed class Story(LoomTestStore test, Type workflow)
             case "send":
                 await jobs.SignalAsync(Id, new Message(argument));
                 break;
+            case "address":
+                await jobs.SignalAsync(Id, new Message(argument), new SignalOptions { Key = argument });
+                break;
+            case "deliver":
+                await jobs.SignalOrEnqueueAsync(Payload, new JobOptions { Id = Id }, new Message(argument));
+                break;
             case "cancel":
                 await jobs.CancelAsync(Id);
+                break;
+            case "retry" when (await jobs.GetAsync(Id))!.Info.RetryRefusal is not null:
+                await Assert.CatchAsync<LoomException>(() => jobs.RetryAsync(Id));
+                break;
+            case "retry":
+                await jobs.RetryAsync(Id);
+                break;
+            case "resume":
+                await jobs.RetryAfterCleanUpAsync(Id);
                 break;
             case "refuse":
                 failures[argument] = () => new JobFailedException("The shop refuses it for good.");
                 break;
             case "down":
                 failures[argument] = () => new IOException("The shop is unavailable.");
+                break;
+            case "slow":
+                failures[argument] = () => new TaskCanceledException("The shop has not answered in time.");
+                break;
+            case "reorder":
+                payees.Reverse();
                 break;
             case "up":
                 failures.TryRemove(argument, out _);
@@ -126,6 +152,8 @@ internal sealed class Story(LoomTestStore test, Type workflow)
     private sealed class Shop(Story story, WorkflowContext job) : IShop
     {
         public int Price => story.price;
+
+        public IReadOnlyList<string> Payees => [.. story.payees];
 
         public Task<string> DoAsync(string action)
         {

@@ -42,12 +42,12 @@ internal sealed class Sample : IAsyncDisposable
                 Delay = Long,
             }
         );
-        JobWorkerOptions options = new() { LeaseTimeToLive = Long, DrainTimeout = TimeSpan.Zero };
+        JobWorkerOptions options = new() { SilenceTimeout = Long, DrainTimeout = TimeSpan.Zero };
         sample.held.Push(new RunningWorker(mail, (_, token) => Task.Delay(Timeout.Infinite, token), options));
         await RunningWorker.UntilAsync(mail, "now", job => job.State == JobState.Running);
 
         JobQueue provision = new(store, "provision");
-        options = new() { LeaseTimeToLive = Long, Kinds = ["CreateCluster", "CreateVm"] };
+        options = new() { SilenceTimeout = Long, Kinds = ["CreateCluster", "CreateVm"] };
         sample.held.Push(new RunningWorker(provision, ProvisionAsync, options));
         foreach (string id in (string[])["cluster-6", "cluster-7", "cluster-8"])
         {
@@ -61,7 +61,7 @@ internal sealed class Sample : IAsyncDisposable
                 }
             );
             await RunningWorker.UntilAsync(provision, id, job =>
-                job is { State: JobState.Dead } or { WaitDescription: "signal 'approve#1'" }
+                job is { State: JobState.Dead } or { WaitDescription: "signal 'approve/ops#1'" }
             );
         }
 
@@ -98,7 +98,7 @@ internal sealed class Sample : IAsyncDisposable
         );
         await (
             job.Id == "cluster-8"
-                ? job.WaitForSignalAsync<Approval>(Long)
+                ? job.WaitForSignalAsync<Approval>(Long, "ops")
                 : job.StepAsync("dns", _ => Task.FromException(new JobFailedException("The zone is full.")))
         );
     }
