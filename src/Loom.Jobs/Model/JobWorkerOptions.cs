@@ -14,7 +14,7 @@ public sealed class JobWorkerOptions
     /// How long after its last confirmed heartbeat a worker is taken for dead, from 100 ms to 10 days. With the default
     /// of 17.5 s, it keeps its jobs through any pause of up to 15 s, and others take them over within 20 s of its death.
     /// With 1 s, the takeover needs only about 1.5 s. But then a pause of a second looks like a death, so the jobs run
-    /// again, and each busy worker makes every member write about 16 GiB a day in place of 0.6 GiB.
+    /// again, and each busy worker makes every member write about 18 GiB a day in place of 0.7 GiB.
     /// </summary>
     /// <remarks>
     /// While it holds jobs, the worker sends ten heartbeats in this time, and each is a flush on every member. If none is
