@@ -135,7 +135,7 @@ public sealed class AtMostOnceTests
                 await queue.ExpectAsync(
                     id == Id ? JobState.Parked : JobState.Waiting,
                     Notes(form, "charge"),
-                    FromDays(30)
+                    FromDays(2)
                 );
 
                 Assert.That(await queue.Jobs.CancelAsync(id));
@@ -244,7 +244,7 @@ public sealed class AtMostOnceTests
     public async Task A_deadline_that_passes_before_the_takeover_undoes_nothing([Values] Form form)
     {
         await using StepQueue queue = new();
-        Worker dying = queue.Start();
+        Worker dying = queue.Start(options => options.DrainTimeout = Zero);
         await EnqueueAsync(queue, form, token => Task.Delay(Timeout.Infinite, token));
         await Wait.UntilAsync(() => queue.Notes == Notes(form, "charge"), "the bank is called");
         dying.Kill();

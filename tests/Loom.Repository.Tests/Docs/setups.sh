@@ -167,8 +167,9 @@ enter() {
 
     # .NET keeps its named mutexes here, whatever TMPDIR says, and the SDK takes one at its first run in a new home. Such a
     # mutex knows its owner by the id of a thread, and each page has the same ids. So pages must not share the folder.
-    mkdir -p /tmp/.dotnet "$_root/mutexes"
-    mount --bind "$_root/mutexes" /tmp/.dotnet
+    # The two folders inside must exist, because .NET would make them in /tmp, and cannot rename them across a mount.
+    mkdir -p -m 777 /tmp/.dotnet mutexes mutexes/shm mutexes/lockfiles
+    mount --bind mutexes /tmp/.dotnet
 
     # A busy machine may need longer than the 2 s and 5 s that etcdctl waits.
     export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
