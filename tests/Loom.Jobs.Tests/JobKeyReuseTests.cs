@@ -66,7 +66,7 @@ internal sealed class JobKeyReuseTests
             0 or 1 or 2 => jobs.TryEnqueueAsync(new Plan(random.Next(8), ""), own),
             3 => jobs.TryEnqueueAsync(new Plan(random.Next(8), new string('x', 600)), own),
             4 => jobs.CancelAsync(any),
-            5 => jobs.RetryAsync(any),
+            5 => RetryOrRestartAsync(jobs, any, topmost: key),
             6 => jobs.RemoveAsync(any),
             7 => jobs.PurgeAsync(random.GetItems([JobState.Waiting, JobState.Dead, JobState.Done], 1)[0]),
             8 => test.AdvanceAsync(TimeSpan.FromSeconds(random.Next(100))),
@@ -74,6 +74,18 @@ internal sealed class JobKeyReuseTests
             10 => CompactAsync(test.Store),
             _ => Task.Run(() => { }),
         };
+    }
+
+    private static async Task RetryOrRestartAsync(JobQueue jobs, string id, string topmost)
+    {
+        try
+        {
+            await jobs.RetryAsync(id);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.RetryRefused)
+        {
+            await jobs.RestartAsync(topmost, repeatsSteps: true);
+        }
     }
 
     /// <summary>It writes first, because the store refuses to compact one revision twice.</summary>
