@@ -11,7 +11,7 @@ namespace Loom.Jobs.Tests.Steps;
 /// run again nor undone. A late result is kept (J17).
 /// </summary>
 [OnEachStore]
-[Needs(Need.Memory | Need.TestStore)]
+[Needs(Need.Memory)]
 public sealed class AtMostOnceTests
 {
     /// <summary>Where <c>MaxAttempts = 1</c> is set.</summary>
@@ -25,6 +25,7 @@ public sealed class AtMostOnceTests
     }
 
     [Test]
+    [Needs(Need.Memory | Need.TestStore)]
     public async Task A_result_that_comes_after_a_long_pause_is_kept([Values] Form form, [Values] bool hasOtherWorker)
     {
         await using StepQueue queue = new();
@@ -50,6 +51,7 @@ public sealed class AtMostOnceTests
     }
 
     [Test]
+    [Needs(Need.Memory | Need.TestStore)]
     public async Task A_refusal_that_comes_after_a_long_pause_is_kept([Values(Form.PlainJob, Form.Step)] Form form)
     {
         await using StepQueue queue = new();
@@ -71,6 +73,7 @@ public sealed class AtMostOnceTests
     }
 
     [Test]
+    [Needs(Need.Memory | Need.TestStore)]
     public async Task A_late_result_is_refused_once_another_worker_has_begun(
         [Values(Form.PlainJob, Form.Step)] Form form
     )
