@@ -4,7 +4,7 @@ namespace Loom.Jobs;
 
 /// <summary>Finds the job of a queue that has been due for longest, and the likely reason why it has not started.</summary>
 /// <remarks>
-/// Whatever stops a queue, its jobs grow old, so this one figure covers causes that nobody has thought of. But a job may
+/// Whatever stops a queue, its jobs grow old, so this one figure covers causes for which Loom has no check. But a job may
 /// also wait because the application has asked for an order or a limit. Such a wait counts only from when the jobs
 /// before it have last moved. So a long line that advances raises no alarm, and a handler that hangs at its head does.
 /// </remarks>

@@ -5,7 +5,7 @@ namespace Loom.Jobs;
 /// the replay and before any work.
 /// </summary>
 /// <remarks>
-/// Usually such a step just runs again. But if it was the last attempt that the step may have, nobody knows whether
+/// Usually such a step just runs again. But if it was the last attempt that the step may have, Loom cannot know whether
 /// the card was charged. To run it again could charge twice, and to fail it would undo an order that is paid. So the
 /// job is parked until the late result of that attempt arrives, or a person decides.
 /// </remarks>

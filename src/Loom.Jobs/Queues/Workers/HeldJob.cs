@@ -30,8 +30,7 @@ internal sealed partial class HeldJob : IAsyncDisposable
     /// <summary>The empty transaction, for a caller that has no reads or writes of its own.</summary>
     public static readonly Transaction Nothing = new([], [], []);
 
-    /// <summary>How long a read is retried. It is longer than any outage that a worker sits out by default.</summary>
-    private static readonly TimeSpan MaxReadTime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MinReadTime = TimeSpan.FromSeconds(30);
 
     private readonly RenewedLease lease;
     private readonly long epoch;
@@ -238,7 +237,7 @@ internal sealed partial class HeldJob : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns whether a job is still the open one that this worker had claimed, whoever holds it now. It is not if it
+    /// Returns whether a job is still the open one that this worker had claimed, even if another worker holds it now. It is not if it
     /// has ended, has started anew, was ended by force or names another parent.
     /// </summary>
     public bool IsSameRun([NotNullWhen(true)] StoredJob? job) =>
@@ -395,6 +394,12 @@ internal sealed partial class HeldJob : IAsyncDisposable
     /// Returns whether a call is retried after a transient error. Without a quorum, the lease soon ends that.
     /// </summary>
     private Func<bool> KeepsTrying => field ??= () => lease.Lives || WaitsOutOutage;
+
+    /// <summary>
+    /// How long a read is retried. An outage that the worker sits out must not fail an attempt, so this is well above its
+    /// silence timeout.
+    /// </summary>
+    private TimeSpan MaxReadTime => MinReadTime + Worker.Options.SilenceTimeout;
 
     private bool WaitsOutOutage =>
         AwaitsLateResult && !WorkerStop.IsCancellationRequested && !givenUp.IsCancellationRequested;
