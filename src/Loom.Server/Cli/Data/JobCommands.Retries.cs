@@ -70,13 +70,20 @@ internal static partial class JobCommands
 
         JobInfo? left = await queue
             .ListAsync(isRetry ? filter : filter with { State = JobState.Parked }, session.CancellationToken)
-            .FirstOrDefaultAsync(job => job.IsOutcomeUnknown || job.RetryRefusal is not null);
+            .FirstOrDefaultAsync(NeedsOwnDecision);
         if (left is not null)
         {
             session.Note(
                 $"Jobs that need a decision of their own were left out. See why: loom jobs show {Words(queue.Name, left.Id)}"
             );
         }
+    }
+
+    private static bool NeedsOwnDecision(JobInfo job)
+    {
+        bool isUndoInDoubt =
+            job.IsHalfDone && job.Error?.Contains(JobRecord.LastAttemptLost, StringComparison.Ordinal) == true;
+        return job.IsOutcomeUnknown || job.RetryRefusal is not null || isUndoInDoubt;
     }
 
     private static Command Restart(CommandLineOptions common)
