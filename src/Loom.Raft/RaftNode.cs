@@ -315,7 +315,16 @@ public sealed class RaftNode : IRaftNode
     {
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
         CapturedSnapshot captured = await captures.TakeAsync(cancellationToken).ConfigureAwait(false);
-        return new RaftSnapshot(SnapshotManifestCodec.Encode(captured.Manifest), captured.State, captures.Release);
+        try
+        {
+            return new RaftSnapshot(SnapshotManifestCodec.Encode(captured.Manifest), captured.State, captures.Release);
+        }
+        catch
+        {
+            // An open capture would keep compaction waiting, and take the place of the next backup.
+            new RaftSnapshot(default, captured.State, captures.Release).Dispose();
+            throw;
+        }
     }
 
     /// <summary>

@@ -347,6 +347,13 @@ internal static class Checks
         "Look for a client that grants a lease for each key, or never revokes its leases: loom lease list. Revoke those, or delete keys with a time to live that you do not need."
     );
 
+    public static readonly Check CatalogNearLimit = Add(
+        "catalog-near-limit",
+        "A user's indexes and shapes are near their limit",
+        "The store keeps the definition of each index, and the shape of each map's records. Those of one user may take about 13 MiB, or less if other users take much. Beyond that, the user's first put into a new map fails, and so does a new index. The finding comes at 80 percent, and is critical from 95.",
+        "Look for maps that no application needs: loom map list. Their indexes and shapes outlive their records, so drop them with loom map drop-index and loom map drop-shape."
+    );
+
     public static readonly Check HistoryLarge = Add(
         "history-large",
         "History is most of the data",

@@ -1,13 +1,14 @@
 using System.Globalization;
 using Loom.AspNetCore.Admin;
 using Loom.Store.Inspection;
+using Loom.Store.Mvcc;
 using Loom.Store.State;
 
 namespace Loom.AspNetCore.Doctor;
 
 /// <summary>
 /// Finds problems of storage: full, slow or unsuitable disks, missing or failing backups, an unfinished import, too
-/// much history, and a quota or lease limit that is nearly reached.
+/// much history, and a quota, or a limit of leases or indexes, that is nearly reached.
 /// </summary>
 internal static class SpaceRules
 {
@@ -47,6 +48,7 @@ internal static class SpaceRules
             .Concat(cluster.Members.Select(member => Space(member, cluster)))
             .Append(Quota(cluster))
             .Append(Leases(cluster))
+            .Append(Catalog(cluster))
             .Append(History(cluster))
             .OfType<Finding>();
 
@@ -220,6 +222,23 @@ internal static class SpaceRules
                 $"The cluster has {Words.Count(root.Leases, "lease")}, and {(int)(100 * root.LeaseShare)} percent of their limit is used."
             )
             : null;
+
+    private static Finding? Catalog(ClusterView cluster)
+    {
+        // A change that does not fit is refused whole, so the share stays a little below 1.
+        const double FullShare = 0.95;
+        RootReport? root = cluster.Examined.MaxBy(one => one.Root.CatalogShare)?.Root;
+        if (root is not { CatalogShare: >= CatalogShares.WarningShare })
+        {
+            return null;
+        }
+
+        string owner = root.CatalogOwner.Length == 0 ? "callers without a login" : $"the user {root.CatalogOwner}";
+        return Checks.CatalogNearLimit.CriticalIf(
+            root.CatalogShare >= FullShare,
+            $"The indexes and shapes of {owner} take {Math.Min(100, (int)(100 * root.CatalogShare))} percent of their room."
+        );
+    }
 
     /// <summary>
     /// Returns the size of a member's data without its history. History does not count, because a busy store fills its

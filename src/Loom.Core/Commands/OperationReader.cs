@@ -212,7 +212,7 @@ internal static class OperationReader
     private static IndexOperation ReadIndexOperation(ref MessagePackReader reader)
     {
         Expect(ref reader, 7, "index operation");
-        IndexAction action = (IndexAction)ReadChoice(ref reader, 0, (int)IndexAction.SetShape, "action on an index");
+        IndexAction action = (IndexAction)ReadChoice(ref reader, 0, (int)IndexAction.IndexRecord, "action on an index");
         return new(action, Map: ReadBytes(ref reader), Index: ReadBytes(ref reader))
         {
             Text = ReadBytes(ref reader),

@@ -1,8 +1,8 @@
 namespace Loom.Core.Model;
 
 /// <summary>
-/// The limits on users and roles. All users and roles are in every checkpoint and snapshot, whose description is read
-/// only up to 32 MiB, of which leases may take 12 MB. Each change also copies one of the lists.
+/// The limits on users and roles. All users and roles are in every checkpoint and snapshot, in one piece. Each
+/// change also copies one of the lists.
 /// </summary>
 internal static class AuthLimits
 {

@@ -300,7 +300,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.TooManyIndexes,
             "too many indexes",
-            "A map holds 64 indexes, and a store 8 MiB of their definitions, which is about 15,000. An index outlives the records of its map.",
+            "A map holds 64 indexes. And the indexes and shapes of one user may take about 13 MiB, which is about 8,000 indexes, or less if other users take much. An index outlives the records of its map.",
             "Find those that no application needs with `loom map list`, and drop them with `loom map drop-index` or DropIndexAsync. In place of a map for each tenant, use one map whose key starts with the tenant."
         ),
         new(
@@ -318,7 +318,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.TooManyShapes,
             "too many shapes",
-            "A store holds 8 MiB of shapes, which is about 12,000 maps of small classes. A shape outlives the records of its map.",
+            "The indexes and shapes of one user may take about 13 MiB, which is about 19,000 maps of small classes without indexes, or less if other users take much. A shape outlives the records of its map.",
             "Drop those of deleted maps with `loom map drop-shape`. In place of a map for each tenant, use one map whose key starts with the tenant, or set LoomMapOptions.ChecksShape to false."
         ),
         new(

@@ -4,7 +4,7 @@ namespace Loom.Core.Model;
 internal static class IndexChecks
 {
     private const int MaxNameBytes = 1024;
-    private const int MaxTextBytes = 64 << 10;
+    private const int MaxDefinitionBytes = 64 << 10;
     private const int MaxRequired = 64;
 
     private static readonly RequestError NoRead = new(
@@ -93,7 +93,7 @@ internal static class IndexChecks
         if (
             change.Action != first.Action
             || Math.Max(change.Map.Length, change.Index.Length) > MaxNameBytes
-            || change.Text.Length > (change.Action == IndexAction.SetShape ? StoredShape.MaxBytes : MaxTextBytes)
+            || change.Text.Length > MaxTextBytesOf(change.Action)
             || !MapKeys.IsName(change.Map)
         )
         {
@@ -101,10 +101,19 @@ internal static class IndexChecks
         }
 
         // One command builds one index, because a step counts a record's other values only as far as they are installed.
-        return change.Action != IndexAction.Build
+        return !change.ReadsRecords
             || (
                 change.Index.Span.SequenceEqual(first.Index.Span)
                 && new MapKeys(change.Map).Records.Covers(change.Records)
+                && change.Records.IsSingle == (change.Action == IndexAction.IndexRecord)
             );
     }
+
+    private static int MaxTextBytesOf(IndexAction action) =>
+        action switch
+        {
+            IndexAction.SetShape => StoredShape.MaxBytes,
+            IndexAction.NoteProblem => IndexOperation.MaxProblemBytes,
+            _ => MaxDefinitionBytes,
+        };
 }

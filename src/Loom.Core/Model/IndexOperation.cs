@@ -11,13 +11,13 @@ internal enum IndexAction : byte
     /// <summary>Removes the index at once, however large it is.</summary>
     Drop = 1,
 
-    /// <summary>Indexes some of the records that are older than the index.</summary>
+    /// <summary>Indexes the next records that are older than the index. Only the store sends it.</summary>
     Build = 2,
 
-    /// <summary>Deletes the next fill keys that dropped indexes of the map have left.</summary>
+    /// <summary>Deletes the next fill keys that dropped indexes of the map have left. Only the store sends it.</summary>
     Sweep = 3,
 
-    /// <summary>Sets <see cref="StoredIndex.UsedAt"/> to the date of the command.</summary>
+    /// <summary>Sets <see cref="StoredIndex.UsedAt"/> to the date of the command. Only the store sends it.</summary>
     NoteUse = 4,
 
     /// <summary>Sets <see cref="StoredIndex.Problem"/> to the text.</summary>
@@ -28,6 +28,12 @@ internal enum IndexAction : byte
 
     /// <summary>Replaces the shape of the map, unless that has changed since the caller read it (<see cref="StoredShape"/>).</summary>
     SetShape = 7,
+
+    /// <summary>
+    /// Indexes one record ahead of the build, as a put of its present value would. It does not advance the build. A writer
+    /// uses it to show that the record keeps a unique value, and does not take a new one.
+    /// </summary>
+    IndexRecord = 8,
 }
 
 /// <summary>
@@ -40,16 +46,22 @@ internal enum IndexAction : byte
 internal sealed record IndexOperation(IndexAction Action, ReadOnlyMemory<byte> Map, ReadOnlyMemory<byte> Index)
     : Operation
 {
+    /// <summary>The max size of a problem in UTF-8. Any writer of a map may note one, at the cost of the index's owner.</summary>
+    public const int MaxProblemBytes = 3 * MaxProblemChars;
+
     private const int MaxProblemChars = 1500;
 
     /// <summary>The definition, the problem or the shape, in UTF-8.</summary>
     public ReadOnlyMemory<byte> Text { get; init; }
 
-    /// <summary>The keys of the records that a step of a build indexes.</summary>
+    /// <summary>The keys of the records that a step of a build indexes, or the one key of <see cref="IndexAction.IndexRecord"/>.</summary>
     public KeyRange Records { get; init; }
 
     /// <summary>The version of the map that has verified the index.</summary>
     public int Version { get; init; }
+
+    /// <summary>Whether apply reads the stored values of <see cref="Records"/>.</summary>
+    public bool ReadsRecords => Action is IndexAction.Build or IndexAction.IndexRecord;
 
     public static IndexOperation Of(IndexAction action, MapKeys map, string id) =>
         new(action, map.Name, Encoding.UTF8.GetBytes(id));

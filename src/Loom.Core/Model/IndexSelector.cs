@@ -19,7 +19,18 @@ internal sealed record IndexSelector(Term[] Parts, Term? Each = null, Term? Wher
         && (Each is null || Term.IsComplete(Each))
         && (Where is null || Term.IsComplete(Where));
 
+    /// <summary>Returns all terms of the selector, at any depth.</summary>
+    public List<Term> Terms()
+    {
+        List<Term> terms = [.. Parts.Append(Where).Append(Each).OfType<Term>()];
+        for (int i = 0; i < terms.Count; i++)
+        {
+            terms.AddRange(terms[i].Operands);
+        }
+
+        return terms;
+    }
+
     /// <summary>Returns whether one of the selector's terms matches, at any depth.</summary>
-    public bool Has(Func<Term, bool> matches) =>
-        Parts.Append(Where).Append(Each).Any(term => term?.Has(matches) == true);
+    public bool Has(Func<Term, bool> matches) => Terms().Any(matches);
 }

@@ -244,7 +244,7 @@ public enum LoomErrorCode
     /// <summary>An insert has found a record with its key. Nothing was applied.</summary>
     RecordExists = 1098,
 
-    /// <summary>A map or the whole store has as many secondary indexes as it can hold. Nothing was applied.</summary>
+    /// <summary>A map or a user has as many secondary indexes as the store allows. Nothing was applied.</summary>
     TooManyIndexes = 1099,
 
     /// <summary>
@@ -256,7 +256,7 @@ public enum LoomErrorCode
     /// <summary>A class would misread or spoil the stored records of its map, as after the rename of a property.</summary>
     ShapeMismatch = 1101,
 
-    /// <summary>The store has no room for the shape of another map.</summary>
+    /// <summary>The caller's share of the catalog has no room for the shape of another map.</summary>
     TooManyShapes = 1102,
 
     /// <summary>A backup has failed its test, because it holds no key. It is not damaged.</summary>

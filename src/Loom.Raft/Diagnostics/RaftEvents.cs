@@ -52,6 +52,7 @@ internal static class RaftEvents
     public static readonly EventId SnapshotReadFailed = new(2042, nameof(SnapshotReadFailed));
     public static readonly EventId SnapshotSent = new(2043, nameof(SnapshotSent));
     public static readonly EventId MessageTooLarge = new(2044, nameof(MessageTooLarge));
+    public static readonly EventId ServingFailed = new(2045, nameof(ServingFailed));
     public static readonly EventId ListenWarning = new(2046, nameof(ListenWarning));
     public static readonly EventId AcceptFailed = new(2047, nameof(AcceptFailed));
     public static readonly EventId ConnectionEnded = new(2048, nameof(ConnectionEnded));

@@ -26,6 +26,12 @@ internal sealed class WireWriter(int capacity = 4096, int keptBytes = 1024 * 102
     /// </summary>
     public Span<byte> Patch(int from) => buffer.AsSpan(from, Length - from);
 
+    /// <summary>
+    /// Returns the written bytes as an array, after which the writer must not be used. It copies nothing if they fill the
+    /// buffer exactly.
+    /// </summary>
+    public byte[] Finish() => Length == buffer.Length ? buffer : Written.ToArray();
+
     public void Clear()
     {
         Length = 0;

@@ -85,7 +85,9 @@ internal sealed class FeedSnapshot(FeedSource source, PolledConnection connectio
         shared = source.Captures.Join(after);
         if (shared is not null)
         {
-            connection.Send(FrameKind.SnapshotOffer, source.Encode(shared.Offer(), TransferCodec.Encode));
+            // A manifest can have 60 MiB, so all observers get the same bytes, and not a copy each.
+            SnapshotOffer offer = shared.Offer();
+            connection.Send(FrameKind.SnapshotOffer, source.Encode(offer, TransferCodec.EncodeHead), offer.Manifest);
             DueAt = now;
         }
     }

@@ -138,7 +138,7 @@ internal sealed class FeedSource
         {
             if (IsCurrent(index))
             {
-                confirmed();
+                Serve(link, confirmed, static (_, run) => run());
             }
             else
             {
@@ -279,14 +279,20 @@ internal sealed class FeedSource
     {
         for (int i = links.Count - 1; i >= 0; i--)
         {
-            try
-            {
-                step(links[i], state);
-            }
-            catch (Exception e)
-            {
-                HangUp(links[i], e.Message);
-            }
+            Serve(links[i], state, step);
+        }
+    }
+
+    /// <summary>Does some work for one observer. Any failure ends that observer's connection, and never the member.</summary>
+    private void Serve<T>(FeedLink link, T state, Action<FeedLink, T> step)
+    {
+        try
+        {
+            step(link, state);
+        }
+        catch (Exception e)
+        {
+            HangUp(link, e.Message);
         }
     }
 

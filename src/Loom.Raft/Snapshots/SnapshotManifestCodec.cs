@@ -18,12 +18,16 @@ namespace Loom.Raft.Snapshots;
 internal static class SnapshotManifestCodec
 {
     /// <summary>
-    /// The size of the largest manifest that is read. The maximum of 4,096 sessions with 262,144 outcomes (rule P2)
-    /// takes about 12 MiB, and the rest is room for the application's header.
+    /// The size of the largest manifest that is read. It must exceed the limits of all that travels in it together, or a
+    /// member could hold a state that it can neither send nor save. Those are about 8 MiB of sessions (rule P2), and in the
+    /// store's header 17 MiB of leases, 8 MiB of users and 32 MiB of the catalog.
     /// </summary>
-    public const int MaxBytes = 32 * 1024 * 1024;
+    public const int MaxBytes = 72 * 1024 * 1024;
 
     private const int PrefixBytes = 16;
+
+    // The prefix, seven numbers, three lengths and the checksum.
+    private const int FixedBytes = PrefixBytes + (7 * 8) + (3 * 4) + 4;
     private const uint Version = 1;
 
     private static ReadOnlySpan<byte> Magic => "LOOMSNAP"u8;
@@ -32,7 +36,10 @@ internal static class SnapshotManifestCodec
     /// <exception cref="InvalidOperationException">The manifest is larger than a reader would accept.</exception>
     public static byte[] Encode(SnapshotManifest manifest)
     {
-        WireWriter writer = new(1024 + manifest.At.Section.Length + manifest.Header.Length);
+        byte[] configuration = ConfigurationCodec.Encode(manifest.Configuration.Configuration);
+        WireWriter writer = new(
+            FixedBytes + manifest.At.Section.Length + configuration.Length + manifest.Header.Length
+        );
         writer.Bytes(Magic);
         writer.UInt32(Version);
         writer.UInt32(0);
@@ -44,7 +51,7 @@ internal static class SnapshotManifestCodec
         writer.Int64(manifest.At.Term);
         writer.Int64(manifest.Configuration.Index);
         writer.Blob(manifest.At.Section.Span);
-        writer.Blob(ConfigurationCodec.Encode(manifest.Configuration.Configuration));
+        writer.Blob(configuration);
         writer.Blob(manifest.Header.Span);
         BinaryPrimitives.WriteInt32LittleEndian(writer.Patch(12), writer.Length - PrefixBytes);
         writer.UInt32(~Crc32C.Append(Crc32C.Start, writer.Written));
@@ -52,7 +59,7 @@ internal static class SnapshotManifestCodec
         {
             throw new InvalidOperationException($"a manifest of {writer.Length} bytes, at most {MaxBytes} are read");
         }
-        return writer.Written.ToArray();
+        return writer.Finish();
     }
 
     /// <summary>Reads a manifest. It verifies the length and the checksum before it allocates anything.</summary>

@@ -219,6 +219,16 @@ internal sealed class SnapshotSender(
         {
             return Refuse(connection, new SnapshotRefusal(RefusalReason.Failed, "the state could not be captured"));
         }
+        try
+        {
+            // The first use of the manifest encodes the state's header, which may fail for lack of memory.
+            byte[] manifest = resumed ? [] : SnapshotManifestCodec.Encode(captured.Manifest);
+            TransferCodec.Encode(connection.Begin(), new SnapshotOffer(captured.State.EstimatedBytes, manifest));
+        }
+        catch (Exception e)
+        {
+            return RefuseUnreadable(connection, e);
+        }
         if (captured.Manifest.At.Index < request.MinIndex)
         {
             return Refuse(
@@ -236,13 +246,6 @@ internal sealed class SnapshotSender(
             captured.Manifest.At.Index,
             mine.Position.Bytes,
             captured.State.EstimatedBytes
-        );
-        TransferCodec.Encode(
-            connection.Begin(),
-            new SnapshotOffer(
-                captured.State.EstimatedBytes,
-                resumed ? default : SnapshotManifestCodec.Encode(captured.Manifest)
-            )
         );
         connection.Send(FrameKind.SnapshotOffer);
         return Stream(connection, mine, captured.State);
@@ -268,16 +271,7 @@ internal sealed class SnapshotSender(
             {
                 // The state is damaged, or compaction has invalidated the capture. In either case nothing more can be
                 // sent.
-                log.LogError(
-                    RaftEvents.SnapshotReadFailed,
-                    e,
-                    "Reading the snapshot for member {Peer} failed",
-                    connection.Peer
-                );
-                return Refuse(
-                    connection,
-                    new SnapshotRefusal(RefusalReason.Failed, $"reading its state failed: {e.Message}")
-                );
+                return RefuseUnreadable(connection, e);
             }
             if (chunk is null)
             {
@@ -310,6 +304,24 @@ internal sealed class SnapshotSender(
             (now() - mine.Since) / 1e9
         );
         return true;
+    }
+
+    /// <summary>
+    /// Ends a transfer whose state cannot be read. Reading has changed nothing, so this member goes on. If it ended too, a
+    /// receiver that asks one member after the other would end them all.
+    /// </summary>
+    private bool RefuseUnreadable(BulkConnection connection, Exception error)
+    {
+        log.LogError(
+            RaftEvents.SnapshotReadFailed,
+            error,
+            "Reading the snapshot for member {Peer} failed",
+            connection.Peer
+        );
+        return Refuse(
+            connection,
+            new SnapshotRefusal(RefusalReason.Failed, $"reading its state failed: {error.Message}")
+        );
     }
 
     private static bool Refuse(BulkConnection connection, SnapshotRefusal refusal)

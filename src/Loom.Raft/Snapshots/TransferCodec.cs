@@ -76,8 +76,15 @@ internal static class TransferCodec
 
     public static void Encode(WireWriter writer, SnapshotOffer offer)
     {
+        EncodeHead(writer, offer);
+        writer.Bytes(offer.Manifest.Span);
+    }
+
+    /// <summary>Writes the part of an offer that comes before the bytes of its manifest.</summary>
+    public static void EncodeHead(WireWriter writer, SnapshotOffer offer)
+    {
         writer.Int64(offer.EstimatedBytes);
-        writer.Blob(offer.Manifest.Span);
+        writer.Int32(offer.Manifest.Length);
     }
 
     /// <exception cref="WireException">The bytes are not a valid offer.</exception>

@@ -111,6 +111,7 @@ internal sealed class PeerListener : IDisposable
         Socket socket = node.Value.Connection;
         ChannelWire? wire = null;
         bool isHandedOver = false;
+        bool onlyReads = true;
         try
         {
             if (Admit(node, ref wire) is not var (peer, hello))
@@ -133,6 +134,7 @@ internal sealed class PeerListener : IDisposable
             }
             else
             {
+                onlyReads = false;
                 Receive(wire!, peer, channel);
             }
         }
@@ -143,6 +145,16 @@ internal sealed class PeerListener : IDisposable
                 RaftEvents.ConnectionEnded,
                 "A connection to the peer port ended: {Reason}",
                 e.Message
+            );
+        }
+        catch (Exception e) when (onlyReads)
+        {
+            // Serving a snapshot, a request or an observer changes nothing in this member, so it can go on.
+            strangers.LogError(
+                RaftEvents.ServingFailed,
+                e,
+                "Serving {Caller} failed, and its connection was closed",
+                node.Value.From
             );
         }
         finally

@@ -119,6 +119,11 @@ internal sealed class CallerAccess
 
         // This check costs no more than reading the request did. Costlier checks wait until the caller is known.
         Replica.Check(command);
+        if (identity is not null && RequestChecks.CheckOfCaller(command) is { } fault)
+        {
+            throw Refusals.ToException(fault);
+        }
+
         if (identity is not null && (identity != LoomIdentity.Anonymous || Auth.State.IsEnabled))
         {
             return ProposeAuthorizedAsync(command, cancellationToken);

@@ -194,6 +194,7 @@ internal sealed class AppliedState
         }
 
         staged.Level = command.Level;
+        staged.User = command.Caller?.User ?? "";
         WorkMeter meter = staged.Batch.Meter;
         long usedBefore = meter.Used;
         LoomException noResponse;
@@ -307,6 +308,7 @@ internal sealed class AppliedState
 
         if (changes.Catalog is { } catalog)
         {
+            writtenBytes += Math.Max(0, catalog.Bytes - Generation.Index.Secondary.Installed.Bytes);
             Generation.Index.Secondary.Install(catalog, changes.Dropped);
         }
     }

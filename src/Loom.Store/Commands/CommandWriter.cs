@@ -148,7 +148,7 @@ internal static class CommandWriter
     }
 
     private static bool ReadsValues(Operation operation) =>
-        operation is PutOperation { ReadsRecord: true } or IndexOperation { Action: IndexAction.Build }
+        operation is PutOperation { ReadsRecord: true } or IndexOperation { ReadsRecords: true }
         || (operation is NestedOperation nested && ReadsValues(nested.Transaction));
 
     /// <summary>

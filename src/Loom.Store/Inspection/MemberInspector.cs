@@ -3,6 +3,7 @@ using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Diagnostics;
 using Loom.Store.Model;
+using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 
 namespace Loom.Store.Inspection;
@@ -96,6 +97,9 @@ internal sealed class MemberInspector : IDisposable
         root.Versions = status.VersionCount;
         root.Leases = replica.Machine.Current.Leases;
         root.LeaseShare = replica.Machine.Current.LeaseShare;
+        CatalogShares shares = replica.Machine.Current.Catalog.Shares;
+        root.CatalogOwner = shares.LargestOwner;
+        root.CatalogShare = shares.UsedShareOf(root.CatalogOwner);
         root.UsersEnabled = replica.Machine.IsAwaited ? null : replica.Machine.Current.Auth.State.IsEnabled;
         root.OpenPeerUrls = OwnSettings.OpenPeerUrls(replica.Options, status);
         root.IsImporting = status.Warnings.Contains(NodeErrors.ImportRuns);

@@ -22,6 +22,12 @@ internal sealed record RootReport
     /// <summary>How much of the limit of leases is used. At 1, puts with a time to live are refused.</summary>
     public double LeaseShare { get; set; }
 
+    /// <summary>The user whose indexes and shapes take the most. It is empty for callers without a login.</summary>
+    public string CatalogOwner { get; set; } = "";
+
+    /// <summary>How much of that user's room for indexes and shapes is used. At 1, new ones are refused.</summary>
+    public double CatalogShare { get; set; }
+
     /// <summary>Whether authentication is enabled, or null if this member has no data yet and cannot tell.</summary>
     public bool? UsersEnabled { get; set; }
 

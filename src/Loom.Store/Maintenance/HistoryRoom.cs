@@ -230,8 +230,9 @@ internal sealed class HistoryRoom(
     public Task MakeRoomAsync(long writeBytes, CancellationToken stop) =>
         Begin(() => RevisionThatDrops(Budget.BytesToFit(writeBytes), 0), "the quota", stop);
 
-    /// <summary>Returns how many bytes the leases and their copies of keys leave of a share of the memory.</summary>
-    private long RoomForIndex(double share) => Math.Max(0, (long)(share * MemoryBytes) - machine.Current.LeaseBytes);
+    /// <summary>Returns how many bytes the catalog, the leases and their copies of keys leave of a share of the memory.</summary>
+    private long RoomForIndex(double share) =>
+        Math.Max(0, (long)(share * MemoryBytes) - machine.Current.LeaseBytes - machine.Current.Catalog.Bytes);
 
     /// <summary>Returns how many versions fit into a share of the memory, and into what the rest of the heap leaves.</summary>
     private long MaxVersions(double share)

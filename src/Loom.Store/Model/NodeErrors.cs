@@ -150,7 +150,7 @@ internal static class NodeErrors
     public static LoomException NoRoomForEntries(long bytes) =>
         new(
             LoomErrorCode.NoSpace,
-            $"The index entries of this write take {bytes} bytes, and the quota or the memory of this replica has no room for them. Nothing was applied. Index fewer values, use shorter keys, or delete records with DeleteInStepsAsync or loom del."
+            $"The index entries or definitions of this write take {bytes} bytes, and the quota or the memory of this replica has no room for them. Nothing was applied. Index fewer values, use shorter keys, or delete records with DeleteInStepsAsync or loom del."
         );
 
     public static ResponseTooLargeException ResponseTooLarge(long bytes, long limit) =>

@@ -12,46 +12,48 @@ internal sealed class Catalog
     /// <summary>The max number of a map's indexes. One version of an application has 16, and several may run.</summary>
     public const int MaxIndexesOfMap = StoredIndex.MaxOfMap;
 
-    /// <summary>
-    /// The max size of the indexes, and also of the shapes, because each checkpoint holds the whole catalog. It allows about
-    /// 15,000 usual indexes, and 12,000 small shapes.
-    /// </summary>
-    public const int MaxBytes = 8 << 20;
-
     private readonly ImmutableSortedDictionary<ReadOnlyMemory<byte>, CatalogIndex[]> maps;
+    private readonly ImmutableSortedDictionary<ReadOnlyMemory<byte>, CatalogShape> shapes;
 
     private Catalog(
         ImmutableSortedDictionary<ReadOnlyMemory<byte>, CatalogIndex[]> maps,
-        long bytes,
-        CatalogShapes shapes
+        ImmutableSortedDictionary<ReadOnlyMemory<byte>, CatalogShape> shapes,
+        CatalogShares shares
     )
     {
         this.maps = maps;
-        Bytes = bytes;
-        Shapes = shapes;
+        this.shapes = shapes;
+        Shares = shares;
     }
 
     public static Catalog Empty { get; } =
         new(
             ImmutableSortedDictionary.Create<ReadOnlyMemory<byte>, CatalogIndex[]>(ByteOrder.Instance),
-            0,
-            CatalogShapes.Empty
+            ImmutableSortedDictionary.Create<ReadOnlyMemory<byte>, CatalogShape>(ByteOrder.Instance),
+            CatalogShares.Empty
         );
 
-    /// <summary>The size of the indexes.</summary>
-    public long Bytes { get; }
+    public CatalogShares Shares { get; }
 
-    public CatalogShapes Shapes { get; }
+    /// <inheritdoc cref="CatalogShares.Bytes"/>
+    public long Bytes => Shares.Bytes;
 
     public bool HasIndexes => !maps.IsEmpty;
 
-    public bool IsEmpty => !HasIndexes && Shapes.Bytes == 0;
+    public bool IsEmpty => Bytes == 0;
+
+    /// <summary>All shapes, in the order of their maps.</summary>
+    public CatalogShape[] AllShapes => field ??= [.. shapes.Values];
 
     /// <summary>All indexes, including dropped ones that still have fill keys, in the order of maps and slots.</summary>
     public CatalogIndex[] All => field ??= [.. maps.Values.SelectMany(static indexes => indexes)];
 
     /// <summary>Returns the indexes of one map, including dropped ones, in the order of their slots.</summary>
     public CatalogIndex[] Of(ReadOnlyMemory<byte> map) => maps.TryGetValue(map, out CatalogIndex[]? found) ? found : [];
+
+    /// <summary>Returns the shape of a map. It has no bytes if the map has none.</summary>
+    public CatalogShape ShapeOf(ReadOnlyMemory<byte> map) =>
+        shapes.TryGetValue(map, out CatalogShape found) ? found : new(map, [], "");
 
     /// <summary>Returns the index with an id, or null if it is not defined or dropped.</summary>
     public CatalogIndex? Find(ReadOnlyMemory<byte> map, ReadOnlySpan<byte> id)
@@ -68,19 +70,33 @@ internal sealed class Catalog
     }
 
     /// <summary>Returns the catalog with an index in place of what its slot has.</summary>
-    public Catalog With(CatalogIndex index) => Replace(index, [index]);
+    public Catalog With(CatalogIndex index) => Replace(index, index);
 
-    public Catalog With(CatalogShape shape) => new(maps, Bytes, Shapes.With(shape));
+    /// <summary>Returns the catalog with a shape in place of what its map has. A shape without bytes removes that.</summary>
+    public Catalog With(CatalogShape shape)
+    {
+        CatalogShape old = ShapeOf(shape.Map);
+        return new(
+            maps,
+            shape.Shape.Length == 0 ? shapes.Remove(shape.Map) : shapes.SetItem(shape.Map, shape),
+            Shares.Add(old.Owner, -old.Bytes).Add(shape.Owner, shape.Bytes)
+        );
+    }
 
-    public Catalog Without(CatalogIndex index) => Replace(index, []);
+    public Catalog Without(CatalogIndex index) => Replace(index, null);
 
-    private Catalog Replace(CatalogIndex place, CatalogIndex[] added)
+    private Catalog Replace(CatalogIndex place, CatalogIndex? added)
     {
         ReadOnlyMemory<byte> map = place.Map.Name;
-        CatalogIndex[] old = Of(map);
-        CatalogIndex[] next = [.. old.Where(one => one.Slot != place.Slot).Concat(added).OrderBy(one => one.Slot)];
-        long bytes = Bytes + next.Sum(one => one.Bytes) - old.Sum(one => one.Bytes);
-        return new(next.Length == 0 ? maps.Remove(map) : maps.SetItem(map, next), bytes, Shapes);
+        CatalogIndex[] next = Array.FindAll(Of(map), one => one.Slot != place.Slot);
+        CatalogShares shares = Of(map).InSlot(place.Slot) is { } old ? Shares.Add(old.Owner, -old.Bytes) : Shares;
+        if (added is not null)
+        {
+            next = [.. next.Append(added).OrderBy(one => one.Slot)];
+            shares = shares.Add(added.Owner, added.Bytes);
+        }
+
+        return new(next.Length == 0 ? maps.Remove(map) : maps.SetItem(map, next), shapes, shares);
     }
 }
 

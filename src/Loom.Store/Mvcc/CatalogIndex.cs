@@ -12,6 +12,20 @@ namespace Loom.Store.Mvcc;
 /// in its tail. In an older tail, the slot belongs to an index that was dropped.</param>
 internal sealed record CatalogIndex(MapKeys Map, byte Slot, byte[] Json, IndexDefinition Definition, long DefinedAt)
 {
+    /// <summary>The length of a <see cref="Problem"/> that always has room, because each index is charged for it.</summary>
+    public const int ShortProblemBytes = 128;
+
+    // About the memory of an index without entries, of each of its terms, and of each constant in a term's list.
+    private const int IndexBytes = 512;
+    private const int TermBytes = 160;
+    private const int ConstantBytes = 96;
+
+    // A parsed definition can take twenty times the memory of its JSON.
+    private readonly int definitionBytes = (2 * Json.Length) + Definition.Selector.Terms().Sum(BytesOf);
+
+    /// <summary>The user who has defined the index, and against whose share it counts.</summary>
+    public required string Owner { get; init; }
+
     public string Id { get; } = Definition.IdOf(Json);
 
     public byte[] IdBytes => field ??= Encoding.UTF8.GetBytes(Id);
@@ -45,9 +59,21 @@ internal sealed record CatalogIndex(MapKeys Map, byte Slot, byte[] Json, IndexDe
     /// <summary>This replica's entries. It is null once the index is dropped, and in a catalog that was only decoded.</summary>
     public IndexEntries? Entries { get; init; }
 
-    /// <summary>The bytes that the index counts towards <see cref="Catalog.MaxBytes"/>.</summary>
+    /// <summary>
+    /// About the memory of this line of the catalog, which is more than its encoded size. It counts against the quota, the
+    /// memory for keys, and its owner's share.
+    /// </summary>
     public int Bytes =>
-        256 + Map.Name.Length + Json.Length + Problem.Length + Unbuilt.Start.Length + Unbuilt.End.Length;
+        IndexBytes
+        + definitionBytes
+        + (4 * Map.Name.Length)
+        + (3 * Owner.Length)
+        + Math.Max(ShortProblemBytes, Problem.Length)
+        + Unbuilt.Start.Length
+        + Unbuilt.End.Length;
 
     public byte[] FillKey(ReadOnlySpan<byte> id) => [.. FillKeys.Start.Span, .. id];
+
+    private static int BytesOf(Term term) =>
+        TermBytes + (ConstantBytes * ((term.Values?.Length ?? 0) + (term.Numbers?.Count ?? 0)));
 }

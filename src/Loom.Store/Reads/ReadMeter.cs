@@ -33,6 +33,9 @@ internal sealed class ReadMeter(long budget, long responseBytes, CancellationTok
 
         // Index entries are packed, and decoding them is charged at several times their size.
         onePass += 4 * state.Index.Secondary.Bytes;
+
+        // A listing of the catalog writes each definition as JSON.
+        onePass += 8 * state.Catalog.Bytes;
         return new((4 * WorkBudget.DefaultBytes) + (3 * onePass), responseBytes, cancellationToken)
         {
             BytesPerVisit = ReadVisitBytes,

@@ -118,7 +118,7 @@ internal static class Authorization
 
     /// <summary>
     /// An index reads all records of its map, refuses writes to them, and writes fill keys. So a caller that changes it must be
-    /// allowed all that. A step of a build only does earlier what the index's definer has asked for. A shape speaks
+    /// allowed all that. Indexing one record only does earlier what the index's definer has asked for. A shape speaks
     /// for all records, and for no other key.
     /// </summary>
     private static bool IsPermitted(IndexOperation change, Grants grants)
@@ -126,7 +126,7 @@ internal static class Authorization
         MapKeys map = new(change.Map);
         return change.Action switch
         {
-            IndexAction.Build => grants.MayWrite(change.Records),
+            IndexAction.IndexRecord => grants.MayWrite(change.Records),
             IndexAction.SetShape => grants.MayRead(map.Records) && grants.MayWrite(map.Records),
             _ => grants.MayRead(map.Records) && grants.MayWrite(map.Whole),
         };

@@ -7,7 +7,7 @@ namespace Loom.Store.Rules;
 /// <summary>Answers a read of the catalog (<see cref="RangeSource.Catalog"/> and <see cref="RangeSource.Shapes"/>).</summary>
 internal static class CatalogReads
 {
-    /// <summary>The charge for writing a byte of a definition as JSON. A full catalog takes half the budget of a read.</summary>
+    /// <summary>The charge for writing a byte of a definition as JSON.</summary>
     private const long WorkPerByte = 16;
 
     /// <summary>Lists the present indexes of the maps whose records all lie in a range. Each key is the name of a map.</summary>
@@ -19,7 +19,7 @@ internal static class CatalogReads
             state.Meter?.Charge(WorkMeter.SeekBytes + (2 * index.Map.Name.Length));
             if (!index.IsDropped && range.Covers(index.Map.Records))
             {
-                state.Meter?.Charge(WorkPerByte * index.Bytes);
+                state.Meter?.Charge(WorkPerByte * (index.Json.Length + index.Problem.Length));
                 byte[] json = Describe(index, state).Write();
                 state.Hold(ResponseBound.PairBytes + index.Map.Name.Length + json.Length);
                 pairs.Add(new(index.Map.Name, json, default, default, 0, LeaseId.None));
@@ -32,13 +32,11 @@ internal static class CatalogReads
     /// <summary>Lists the shapes of the maps whose records all lie in a range. Each key is the name of a map.</summary>
     public static RangeResult Shapes(KeyRange range, IReadState state)
     {
-        CatalogShapes shapes = state.Catalog.Shapes;
         List<KeyValue> pairs = [];
-        foreach (
-            (ReadOnlyMemory<byte> name, byte[] shape) in OnlyMapOf(range) is { } map
-                ? [shapes.Of(map.Name)]
-                : shapes.All
-        )
+        CatalogShape[] shapes = OnlyMapOf(range) is { } map
+            ? [state.Catalog.ShapeOf(map.Name)]
+            : state.Catalog.AllShapes;
+        foreach ((ReadOnlyMemory<byte> name, byte[] shape, _) in shapes)
         {
             state.Meter?.Charge(WorkMeter.SeekBytes + (2 * name.Length));
             if (shape.Length > 0 && range.Covers(new MapKeys(name).Records))

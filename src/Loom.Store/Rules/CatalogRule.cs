@@ -28,9 +28,9 @@ internal static class CatalogRule
             (IndexAction.Sweep, _) => Sweep(operation, state),
             (_, null) or (IndexAction.Define, _) => 0,
             (IndexAction.Drop, _) => Drop(index, state),
-            (IndexAction.Build, _) => IndexBuildRule.Stage(index, operation.Records, state),
+            (IndexAction.Build or IndexAction.IndexRecord, _) => IndexBuildRule.Stage(index, operation.Records, state),
             (IndexAction.NoteUse, _) => Set(index with { UsedAt = Math.Max(index.UsedAt, state.Date) }, state),
-            (IndexAction.NoteProblem, _) => Set(index with { Problem = operation.Text.ToArray() }, state),
+            (IndexAction.NoteProblem, _) => NoteProblem(index, operation.Text, state),
             (IndexAction.NoteVerified, _) => Set(
                 index with
                 {
@@ -46,31 +46,43 @@ internal static class CatalogRule
     /// <summary>Stages a new or changed line of the catalog. Returns the code of a refusal, or 0.</summary>
     public static LoomErrorCode Set(CatalogIndex index, StagedView state)
     {
-        // Builds and notes get more room than new indexes, so that a full catalog stops no build.
         bool isNew = state.Catalog.Of(index.Map.Name).InSlot(index.Slot) is null;
-        long maxBytes = isNew ? Catalog.MaxBytes : 2 * Catalog.MaxBytes;
+        Catalog next = state.Catalog.With(index);
+        bool grows = next.Bytes > state.Catalog.Bytes;
         state.Meter.Charge(index.Bytes);
         state.Batch.Indexes.Changed.Add(index);
-        state.Batch.Indexes.Catalog = state.Catalog.With(index);
-        return state.Catalog.Bytes > maxBytes ? LoomErrorCode.TooManyIndexes : 0;
+        state.Batch.Indexes.Catalog = next;
+        state.Batch.Indexes.AddedBytes += isNew ? index.Bytes : 0;
+        return grows && !next.Shares.Allows(index.Owner, isNew) ? LoomErrorCode.TooManyIndexes : 0;
+    }
+
+    /// <summary>Stores why an index does not work. The text is cut if it does not fit, because a refusal would hide it all.</summary>
+    private static LoomErrorCode NoteProblem(CatalogIndex index, ReadOnlyMemory<byte> text, StagedView state)
+    {
+        bool fits = state.Catalog.Shares.Add(index.Owner, text.Length).Allows(index.Owner, isNew: false);
+        int length = fits ? text.Length : Math.Min(text.Length, CatalogIndex.ShortProblemBytes);
+        return Set(index with { Problem = text[..length].ToArray() }, state);
     }
 
     private static LoomErrorCode SetShape(IndexOperation operation, StagedView state)
     {
-        CatalogShape old = state.Catalog.Shapes.Of(operation.Map);
+        CatalogShape old = state.Catalog.ShapeOf(operation.Map);
         state.Meter.Charge((4L * old.Bytes) + operation.Text.Length);
         if (!operation.Index.Span.SequenceEqual(StoredShape.HashOf(old.Shape)))
         {
             return 0;
         }
 
-        CatalogShape next = new(operation.Map.ToArray(), operation.Text.ToArray());
+        CatalogShape next = new(operation.Map.ToArray(), operation.Text.ToArray(), state.User);
         state.Batch.Indexes.ChangedShapes.Add(next);
         state.Batch.Indexes.Catalog = state.Catalog.With(next);
+        state.Batch.Indexes.AddedBytes += Math.Max(0, next.Bytes - old.Bytes);
 
-        // Known maps get more room than new ones, so that a catalog full of maps stops no deployment.
-        long maxBytes = old.Bytes == 0 ? Catalog.MaxBytes : 2 * Catalog.MaxBytes;
-        return next.Bytes > old.Bytes && state.Catalog.Shapes.Bytes > maxBytes ? LoomErrorCode.TooManyShapes : 0;
+        // A shape that passes to another user enlarges that user's part, even if it shrinks.
+        bool grows = next.Bytes > (next.Owner == old.Owner ? old.Bytes : 0);
+        return grows && !state.Catalog.Shares.Allows(next.Owner, isNew: old.Bytes == 0)
+            ? LoomErrorCode.TooManyShapes
+            : 0;
     }
 
     private static LoomErrorCode Define(IndexOperation operation, StagedView state)
@@ -89,7 +101,7 @@ internal static class CatalogRule
         }
 
         CatalogIndex index = state.Open(
-            new(map, slot, json, definition, state.Batch.BeginRevision) { UsedAt = state.Date }
+            new(map, slot, json, definition, state.Batch.BeginRevision) { Owner = state.User, UsedAt = state.Date }
         );
         if (!operation.Index.Span.SequenceEqual(index.IdBytes))
         {

@@ -16,6 +16,10 @@ internal static class IndexBuildRule
     /// <summary>The max work of a selector on one record. It is the same in any step, whatever that step's budget is.</summary>
     private const long MaxRecordWork = WorkBudget.MinBytes / 4;
 
+    // The exception of a record that cannot be read passes each level of the selector, and a deep one has a long definition.
+    private const int UnwindPerDefinitionByte = 16;
+    private const int MaxUnwindBytes = 128 << 10;
+
     /// <summary>Reads the records of a range, a page at a time. Each member also does so before apply (rule S9).</summary>
     public static IEnumerable<KeyValue> Read(KeyRange range, IReadState state)
     {
@@ -120,7 +124,13 @@ internal static class IndexBuildRule
         }
 
         meter.Charge(Math.Min(own.Used, own.Budget));
-        return isComputed ? computed.Values : null;
+        if (isComputed)
+        {
+            return computed.Values;
+        }
+
+        meter.Charge(Evaluator.ExceptionBytes + Math.Min(MaxUnwindBytes, UnwindPerDefinitionByte * index.Json.Length));
+        return null;
     }
 
     /// <summary>Returns whether a record stays within the limits with these values and all that it has already.</summary>

@@ -23,7 +23,7 @@ internal sealed class IndexChanges(WorkMeter meter)
     /// <summary>The entries of the indexes that the command drops.</summary>
     public List<IndexEntries> Dropped { get; } = [];
 
-    /// <summary>The size of the new entries, tails and fill keys. The proposer of the command could not know it.</summary>
+    /// <summary>The size of the new entries, tails, fill keys and lines of the catalog. The proposer of the command could not know it.</summary>
     public long AddedBytes { get; set; }
 
     /// <summary>Returns the charge for adding or ending an entry.</summary>

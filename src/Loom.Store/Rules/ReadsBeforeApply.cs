@@ -107,7 +107,7 @@ internal static class ReadsBeforeApply
                 Revision known = new(Math.Min(query.Revision.Number, state.Revision));
                 _ = RangeRule.Run(query with { Revision = known }, state);
                 break;
-            case IndexOperation { Action: IndexAction.Build } step:
+            case IndexOperation { ReadsRecords: true } step:
                 _ = IndexBuildRule.Read(step.Records, state).Count();
                 break;
             case IndexOperation or PutOperation or DeleteOperation or RangeOperation or ConflictOperation:

@@ -31,11 +31,33 @@ internal static class RequestChecks
         "a lease lives at least one second. Ask for more"
     );
 
+    private static readonly RequestError StepOfStore = new(
+        LoomErrorCode.InvalidRequest,
+        "only the store itself builds an index, sweeps it, or notes its use. Define the index, and wait for its build"
+    );
+
     /// <summary>
-    /// Checks that a command is well formed and writes no key twice, as is done when it is applied. Returns the first
-    /// fault, or null.
+    /// Checks that a command is well formed, is one that a caller may send, and writes no key twice, as is done when it is
+    /// applied. Returns the first fault, or null.
     /// </summary>
-    public static RequestError? Check(Command command) => CheckForm(command) ?? CheckKeys(command);
+    public static RequestError? Check(Command command) =>
+        CheckForm(command) ?? (command.Caller is null ? null : CheckOfCaller(command)) ?? CheckKeys(command);
+
+    /// <summary>
+    /// Returns a fault if a well-formed command is a part of the store's own upkeep of indexes, or else null. No caller may
+    /// send those, not even root: the store paces them, and stops a build before it fills the quota (rule X7).
+    /// </summary>
+    public static RequestError? CheckOfCaller(Command command) =>
+        command
+            is TransactionCommand
+            {
+                Transaction.Success: [
+                    IndexOperation { Action: IndexAction.Build or IndexAction.Sweep or IndexAction.NoteUse },
+                    ..,
+                ]
+            }
+            ? StepOfStore
+            : null;
 
     /// <summary>Returns a fault if the command is a transaction that writes a key twice, or else null.</summary>
     public static RequestError? CheckKeys(Command command) =>

@@ -31,6 +31,15 @@ internal static class SpaceCost
 
     private static long Of(PutOperation put) => PutOverheadBytes + put.Key.Length + put.Value.Length;
 
+    // The notes are free, so that a build can still say that it has stopped for lack of space.
+    private static long Of(IndexOperation change) =>
+        change.Action switch
+        {
+            IndexAction.Define or IndexAction.Build or IndexAction.IndexRecord => PutOverheadBytes + change.Text.Length,
+            IndexAction.SetShape when !change.Text.IsEmpty => PutOverheadBytes + change.Text.Length,
+            _ => 0,
+        };
+
     // etcd ignores nested transactions here, so their puts get past a full store. We count them.
     private static long Of(Transaction transaction) => Math.Max(Of(transaction.Success), Of(transaction.Failure));
 
@@ -43,8 +52,8 @@ internal static class SpaceCost
             {
                 PutOperation put => Of(put),
                 NestedOperation nested => Of(nested.Transaction),
-                IndexOperation { Action: IndexAction.Define or IndexAction.Build } => PutOverheadBytes,
-                IndexOperation or DeleteOperation or RangeOperation or ConflictOperation => 0,
+                IndexOperation change => Of(change),
+                DeleteOperation or RangeOperation or ConflictOperation => 0,
                 _ => throw new ArgumentOutOfRangeException(nameof(branch)),
             };
         }

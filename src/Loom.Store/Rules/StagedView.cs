@@ -46,6 +46,9 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
     /// <summary>Keeps the secondary indexes in step with the records that the entry writes.</summary>
     public IndexRule Indexes => field ??= new(this);
 
+    /// <summary>The user in whose name the entry was proposed. It is empty for the store itself, and without a login.</summary>
+    public string User { get; set; } = "";
+
     /// <inheritdoc cref="Commands.Command.Date"/>
     public long Date { get; set; }
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Mvcc;
@@ -9,14 +10,18 @@ namespace Loom.Store.State;
 /// Numbers are little-endian, and each string of bytes follows its length:
 /// <code>
 /// number of indexes, and for each: map | u8 slot | definition | i64 defined at | start and end of the unbuilt records
-///                                  i64 built at | u8 is dropped | i64 used at | i32 verified version | problem
-/// number of shapes, and for each:  map | shape
+///                                  i64 built at | u8 is dropped | i64 used at | i32 verified version | problem | owner
+/// number of shapes, and for each:  map | shape | owner
 /// </code>
 /// </remarks>
 internal static class CatalogCodec
 {
-    private const int MinIndexBytes = 50;
-    private const int MinShapeBytes = 10;
+    // The size of a line without the content of its strings.
+    private const int MinIndexBytes = 54;
+    private const int MinShapeBytes = 12;
+
+    public static int EncodedBytes(Catalog catalog) =>
+        (2 * sizeof(int)) + catalog.All.Sum(EncodedBytes) + catalog.AllShapes.Sum(EncodedBytes);
 
     public static void Write(WireWriter writer, CatalogIndex[] indexes, CatalogShape[] shapes)
     {
@@ -32,14 +37,27 @@ internal static class CatalogCodec
         return reader.List(MinShapeBytes, ReadShape).Aggregate(indexes, static (catalog, shape) => catalog.With(shape));
     }
 
+    private static int EncodedBytes(CatalogShape shape) =>
+        MinShapeBytes + shape.Map.Length + shape.Shape.Length + Encoding.UTF8.GetByteCount(shape.Owner);
+
+    private static int EncodedBytes(CatalogIndex index) =>
+        MinIndexBytes
+        + index.Map.Name.Length
+        + index.Json.Length
+        + index.Unbuilt.Start.Length
+        + index.Unbuilt.End.Length
+        + index.Problem.Length
+        + Encoding.UTF8.GetByteCount(index.Owner);
+
     private static void Write(WireWriter writer, CatalogShape shape)
     {
         writer.Blob(shape.Map.Span);
         writer.Blob(shape.Shape);
+        writer.Text(shape.Owner);
     }
 
     private static CatalogShape ReadShape(ref WireReader reader) =>
-        new(reader.Blob().ToArray(), reader.Blob().ToArray());
+        new(reader.Blob().ToArray(), reader.Blob().ToArray(), reader.Text());
 
     private static void Write(WireWriter writer, CatalogIndex index)
     {
@@ -54,6 +72,7 @@ internal static class CatalogCodec
         writer.Int64(index.UsedAt);
         writer.Int32(index.VerifiedVersion);
         writer.Blob(index.Problem);
+        writer.Text(index.Owner);
     }
 
     private static CatalogIndex ReadIndex(ref WireReader reader)
@@ -71,6 +90,7 @@ internal static class CatalogCodec
             UsedAt = reader.Int64(),
             VerifiedVersion = reader.Int32(),
             Problem = reader.Blob().ToArray(),
+            Owner = reader.Text(),
         };
     }
 }

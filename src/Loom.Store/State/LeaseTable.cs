@@ -19,8 +19,8 @@ namespace Loom.Store.State;
 internal sealed class LeaseTable : ILeaseKeys
 {
     /// <summary>
-    /// The max number of ordinary leases. A snapshot's manifest holds all leases and may have only 32 MiB, of which
-    /// this many take 13 MB.
+    /// The max number of ordinary leases. A snapshot's manifest holds all leases in one piece, and this many take
+    /// 13 MB of it.
     /// </summary>
     public const int MaxLeases = 500_000;
 

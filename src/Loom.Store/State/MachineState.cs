@@ -11,12 +11,12 @@ namespace Loom.Store.State;
 /// <para>What a later version adds goes here, with the next format. The encoding is little-endian, and equal states
 /// have equal bytes:</para>
 /// <code>
-///  0 u8 format = 12 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
+///  0 u8 format = 14 | 1 i64 revision | 9 i64 compacted revision (-1 if never) | 17 i64 epoch
 /// 25 u32 length of the alarms | 29 u32 length of the leases | 33 u32 number of times | 37 i64 erase revision
 /// 45 the times (RevisionTimes) | the alarms (AlarmTable) | the leases (AllLeases)
 ///    i64 written bytes | the indexes and shapes (CatalogCodec) | the users (AuthStateCodec)
 /// </code>
-/// <para>Format 13 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
+/// <para>Format 15 is written only during an import, and ends with the <see cref="ImportState"/>. There is no checksum
 /// here, because the checkpoint's file or the snapshot's manifest that holds these bytes is verified as a whole before
 /// they are read.</para>
 /// </remarks>
@@ -37,8 +37,8 @@ internal sealed record MachineState(
 )
 {
     private const string Part = "The store's state";
-    private const byte FormatWithImport = 13;
-    private const byte Format = 12;
+    private const byte FormatWithImport = 15;
+    private const byte Format = 14;
     private const int HeaderBytes = 45;
     private const int TimeBytes = 24;
 
@@ -61,42 +61,46 @@ internal sealed record MachineState(
     public Catalog Catalog { get; init; } = Catalog.Empty;
 
     /// <summary>
-    /// The size of all records and index entries that were ever added. By its growth, apply knows how much of a
+    /// The size of all records, index entries and lines of the catalog that were ever added. By its growth, apply knows how much of a
     /// proposer's room other commands have taken meanwhile (<see cref="Model.WorkBudget.MaxStateBytes"/>).
     /// </summary>
     public long WrittenBytes { get; init; }
 
+    /// <summary>The exact size of the encoding. That can be 60 MiB, so its buffer should not grow or be copied.</summary>
+    public int EncodedBytes =>
+        HeaderBytes
+        + (Times.Count * TimeBytes)
+        + Alarms.EncodedBytes
+        + Leases.EncodedBytes
+        + sizeof(long)
+        + CatalogCodec.EncodedBytes(Catalog)
+        + Auth.EncodedBytes
+        + (Import is null ? 0 : ImportState.EncodedBytes);
+
     public byte[] Encode()
     {
-        int alarmBytes = Alarms.EncodedBytes;
-        int leaseBytes = Leases.EncodedBytes;
-        WireWriter writer = new(
-            HeaderBytes
-                + (Times.Count * TimeBytes)
-                + alarmBytes
-                + leaseBytes
-                + sizeof(long)
-                + (2 * sizeof(int))
-                + (int)(Catalog.Bytes + Catalog.Shapes.Bytes)
-                + Auth.EncodedBytes
-                + ImportState.EncodedBytes
-        );
+        WireWriter writer = new(EncodedBytes);
+        Encode(writer);
+        return writer.Finish();
+    }
+
+    public void Encode(WireWriter writer)
+    {
         writer.Byte(Import is null ? Format : FormatWithImport);
         writer.Int64(Revision);
         writer.Int64(CompactRevision);
         writer.Int64(Epoch);
-        writer.Int32(alarmBytes);
-        writer.Int32(leaseBytes);
+        writer.Int32(Alarms.EncodedBytes);
+        writer.Int32(Leases.EncodedBytes);
         writer.Int32(Times.Count);
         writer.Int64(EraseRevision);
         RevisionTimes.Encode(Times, writer);
         Alarms.Encode(writer);
         Leases.Encode(writer);
         writer.Int64(WrittenBytes);
-        CatalogCodec.Write(writer, Catalog.All, Catalog.Shapes.All);
+        CatalogCodec.Write(writer, Catalog.All, Catalog.AllShapes);
         writer.Bytes(Auth.Encode());
         Import?.Encode(writer);
-        return writer.Written.ToArray();
     }
 
     /// <summary>Decodes the state from a checkpoint or snapshot.</summary>

@@ -109,8 +109,11 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     /// </summary>
     public StoreSizes Sizes => new(records.SizeBytes, InUseBytes);
 
-    /// <summary>The size of the data that counts against the quota.</summary>
-    public long InUseBytes => Volatile.Read(ref bytesHeld) + (Versions * records.RecordOverheadBytes);
+    /// <summary>The size of the data that counts against the quota: the records, and the catalog.</summary>
+    public long InUseBytes => Volatile.Read(ref bytesHeld) + (Versions * records.RecordOverheadBytes) + Catalog.Bytes;
+
+    /// <summary>The indexes and the shapes of maps.</summary>
+    public Catalog Catalog => index.Secondary.Published;
 
     /// <summary>
     /// The number of records that compaction has not dropped: the newest version of each key, older ones, and

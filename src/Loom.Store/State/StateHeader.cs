@@ -23,15 +23,16 @@ internal sealed record StateHeader(long LiveKeys, ContentSums Content, MachineSt
 
     public byte[] Encode()
     {
-        byte[] state = State.Encode();
-        byte[] bytes = new byte[FixedBytes + state.Length];
+        WireWriter writer = new(FixedBytes + State.EncodedBytes);
+        writer.Reserve(FixedBytes);
+        State.Encode(writer);
+        byte[] bytes = writer.Finish();
         BinaryPrimitives.WriteUInt32LittleEndian(bytes, Magic);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), Format);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(12), LiveKeys);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(20), Content.Records);
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(28), Content.Bytes);
         BinaryPrimitives.WriteUInt128LittleEndian(bytes.AsSpan(36), Content.Hash);
-        state.CopyTo(bytes, FixedBytes);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Crc32C.OfHeader(bytes));
         return bytes;
     }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Loom.Platform;
 using Loom.Raft;
+using Loom.Raft.Snapshots;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;
@@ -29,10 +30,8 @@ namespace Loom.Store.Storage;
 /// </remarks>
 internal sealed record CheckpointFile
 {
-    /// <summary>
-    /// The maximum size of a checkpoint file, which is far more than the sessions in it can fill (rule P2).
-    /// </summary>
-    public const int MaxBytes = 64 << 20;
+    /// <summary>The maximum size of a checkpoint file. It holds what the manifest of a snapshot holds.</summary>
+    public const int MaxBytes = SnapshotManifestCodec.MaxBytes;
 
     private const int Version = 3;
     private const int HeaderBytes = 64;
@@ -75,7 +74,7 @@ internal sealed record CheckpointFile
         writer.Blob(section);
         writer.Blob(state);
         BinaryPrimitives.WriteUInt32LittleEndian(writer.Patch(8), Crc32C.OfHeader(writer.Written));
-        return writer.Written.ToArray();
+        return writer.Finish();
     }
 
     /// <summary>

@@ -26,7 +26,9 @@ internal sealed class ByteState(byte[] bytes, StatePosition at) : IStateSnapshot
 
     public StatePosition At { get; } = at;
 
-    public ReadOnlyMemory<byte> Header { get; } = new byte[] { 1, 2, 3 };
+    public Func<byte[]> EncodeHeader { get; set; } = static () => [1, 2, 3];
+
+    public ReadOnlyMemory<byte> Header => EncodeHeader();
 
     public long EstimatedBytes => bytes.Length;
 

@@ -120,7 +120,7 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
                     3,
                     at,
                     new ConfigurationAt(0, configuration),
-                    state.Header
+                    Header: default
                 ),
                 state
             )

@@ -37,6 +37,44 @@ public sealed class TransferTests
         Assert.That(cluster["m1"].Take().Installation.Length, Is.Zero);
     }
 
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_manifest_that_cannot_be_made_ends_the_transfer_and_not_its_source([Values] bool isTooLarge)
+    {
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "b"]);
+        TransferMember source = cluster["m2"];
+        source.State = [7];
+        source.OnCaptured = state =>
+            state.EncodeHeader = () =>
+                isTooLarge ? new byte[SnapshotManifestCodec.MaxBytes] : throw new InsufficientMemoryException();
+
+        cluster["m1"].Fetcher.Want(1);
+
+        // The receiver is told, so it does not make this source capture its state again and again.
+        await Wait.UntilAsync(() => cluster["m1"].Fetcher.LacksSource);
+        await Wait.UntilAsync(() => source.Source.Held == 0);
+        Assert.That(source.Captured.Single().Disposed, Is.True);
+        Assert.That(source.Events.Failure, Is.Null);
+    }
+
+    [Test]
+    public async Task Any_failure_in_serving_a_peer_ends_only_that_connection()
+    {
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "b"]);
+        TransferMember source = cluster["m2"];
+        source.State = [7];
+        source.Events.OnServe = _ =>
+        {
+            source.Events.OnServe = source.Source.Serve;
+            throw new InvalidOperationException("a bug");
+        };
+
+        cluster["m1"].Fetcher.Want(1);
+
+        Assert.That(cluster["m1"].Take().Installation.Length, Is.EqualTo(1));
+        Assert.That(source.Events.Failure, Is.Null);
+    }
+
     /// <summary>
     /// The connection breaks at random places, on either side, in the middle of whatever travels: what has arrived is
     /// never sent again, and the whole is equal.

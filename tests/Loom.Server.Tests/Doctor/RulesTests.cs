@@ -29,6 +29,9 @@ internal sealed class RulesTests
         ("a restore without queues", p => p["a"].IsPausedAfterRestore = true, "Note paused-after-restore"),
         ("leases below the warning", p => p["a"].Root!.LeaseShare = 0.79, ""),
         ("many leases", p => p["a"].Root!.LeaseShare = 0.8, "Warning leases-near-limit"),
+        ("a catalog below the warning", p => p["a"].Root!.CatalogShare = 0.79, ""),
+        ("a large catalog", p => p["a"].Root!.CatalogShare = 0.8, "Warning catalog-near-limit"),
+        ("a full catalog", p => p["a"].Root!.CatalogShare = 0.96, "Critical catalog-near-limit"),
         ("no more leases", p => p["a"].Root!.LeaseShare = 1, "Critical leases-near-limit"),
         ("a short lag", p => p.Cluster.Subscriptions = [new() { LagSeconds = 299 }], ""),
         (

@@ -62,9 +62,27 @@ internal static class GoldenIndexes
         log.Add(new TransactionCommand(StoredShape.Replace(Map, default, Utf8("first"))));
         log.Add(new TransactionCommand(StoredShape.Replace(Map, default, Utf8("stale"))));
         log.Add(new TransactionCommand(StoredShape.Replace(Map, Utf8("first"), Utf8("second"))));
-        for (int i = 0; i < Catalog.MaxBytes / StoredShape.MaxBytes; i++)
+        FillShare(log);
+    }
+
+    /// <summary>Lets shapes grow until the store's own share of the catalog has less than 64 bytes left.</summary>
+    public static void FillShare(GoldenLog log)
+    {
+        MapKeys[] maps = [.. Enumerable.Range(0, 48).Select(i => new MapKeys($"full{i}"))];
+        log.Add([.. maps.SelectMany(map => StoredShape.Replace(map, default, new byte[1]).Success)]);
+        int bytes = StoredShape.MaxBytes;
+        foreach (MapKeys map in maps)
         {
-            log.Add(new TransactionCommand(StoredShape.Replace(new($"m{i}"), default, new byte[StoredShape.MaxBytes])));
+            while (bytes >= 64 && !TryGrow(map))
+            {
+                bytes /= 2;
+            }
+        }
+
+        bool TryGrow(MapKeys map)
+        {
+            log.Add(new TransactionCommand(StoredShape.Replace(map, new byte[1], new byte[bytes])));
+            return log.State.Catalog.ShapeOf(map.Name).Shape.Length > 1;
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.IO.Compression;
+using System.IO.Hashing;
 using System.Text;
 using Loom.Raft;
 using Loom.Raft.Model;
@@ -55,6 +56,12 @@ internal sealed class GoldenLog : IDisposable
 
     public long Revision => machine.Revision;
 
+    public LoomStateMachine Machine => machine;
+
+    public ReadView State => machine.Current.View;
+
+    public long LastWork => machine.LastWork;
+
     public long AuthRevision => machine.Current.Auth.State.Revision;
 
     public static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
@@ -70,7 +77,10 @@ internal sealed class GoldenLog : IDisposable
     public void Add(params Operation[] operations) => Add(new TransactionCommand(new([], operations, [])));
 
     /// <summary>Applies an encoded command, and returns its result.</summary>
-    /// <remarks>The work and the written bytes are in no hash. But they decide which later commands are refused.</remarks>
+    /// <remarks>
+    /// The hash covers the records, leases, users and the catalog. The other fields are in no hash, but decide later
+    /// commands, or what a replica answers.
+    /// </remarks>
     public string Apply(byte[] payload, bool wantsResult = false)
     {
         ApplyResult[] results = new ApplyResult[1];
@@ -81,10 +91,24 @@ internal sealed class GoldenLog : IDisposable
         Outcome outcome = results[0].Outcome;
         string code = outcome.Code == 0 ? "Applied" : ((LoomErrorCode)outcome.Code).ToString();
         string result = FormattableString.Invariant(
-            $"{CommandWriter.KindOf(payload)} {code} branch={outcome.Branch} rev={outcome.Revision} extra={outcome.Extra} work={machine.LastWork} bytes={machine.Current.WrittenBytes} erased={machine.Current.EraseRevision} {results[0].Hash:x32}"
+            $"{CommandWriter.KindOf(payload)} {code} branch={outcome.Branch} rev={outcome.Revision} extra={outcome.Extra} work={machine.LastWork} bytes={machine.Current.WrittenBytes} erased={machine.Current.EraseRevision} tokens={machine.Tokens.Count} entries={HashOfEntries():x8} {results[0].Hash:x32}"
         );
         Entries.Add(new(result, Time, payload));
         return result;
+    }
+
+    /// <summary>Hashes the live entries of all indexes, and the number of duplicates in each.</summary>
+    private uint HashOfEntries()
+    {
+        XxHash32 hash = new();
+        EntryRange all = new(default, default, Revision, null);
+        foreach (IndexEntries entries in State.Catalog.All.Select(index => index.Entries).OfType<IndexEntries>())
+        {
+            entries.Tree.Read(all, long.MaxValue, isDescending: false, key => key.ToArray()).ForEach(hash.Append);
+            hash.Append(Utf8($" {entries.Duplicates} "));
+        }
+
+        return hash.GetCurrentHashAsUInt32();
     }
 
     public void Dispose() => machine.Dispose();

@@ -1,8 +1,10 @@
+using CsCheck;
 using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.State;
+using Loom.Store.Tests.Rules;
 using Loom.Store.Tests.Transcripts;
 using Loom.TestSupport;
 using static Loom.Store.Tests.Golden.GoldenLog;
@@ -10,8 +12,8 @@ using static Loom.Store.Tests.Golden.GoldenLog;
 namespace Loom.Store.Tests.Golden;
 
 /// <summary>
-/// The commands from which the golden logs are written. The transcripts have most of what etcd's API can send, and the
-/// scripts add the rest. They state no results: those are whatever the build gives that writes the file.
+/// The commands from which the golden logs are written. The transcripts have most of what etcd's API can send, the
+/// random model tests give the combinations, and the scripts add what those do not reach. They state no results: those are whatever the build gives that writes the file.
 /// </summary>
 internal static class GoldenScripts
 {
@@ -30,6 +32,13 @@ internal static class GoldenScripts
             ("indexes", GoldenIndexes.Lifetime),
             ("catalog", GoldenIndexes.FullCatalog),
             ("selectors", GoldenIndexes.Selectors),
+            .. GoldenTerms.Scripts,
+            .. GoldenEdges.Scripts,
+            ("random-keys", RandomKeys),
+            ("random-entries", RandomEntries),
+            ("random-maps", log => RandomMaps(log, seed: 1, withUsers: false)),
+            ("random-users-1", log => RandomMaps(log, seed: 2, withUsers: true)),
+            ("random-users-2", log => RandomMaps(log, seed: 3, withUsers: true)),
         ];
 
     private static (string, Action<GoldenLog>) FromTranscript(string path)
@@ -45,6 +54,40 @@ internal static class GoldenScripts
                 log.Time = entry.ClusterTime;
                 log.Add(CommandReader.Decode(entry.Payload));
             }
+        }
+    }
+
+    private static void RandomKeys(GoldenLog log)
+    {
+        PCG chance = new(1, 1);
+        while (log.Entries.Count < 400)
+        {
+            // An alarm would refuse most of what follows, and the model's leader has another term.
+            Command command = ModelTests.Any.Generate(chance, null, out _);
+            if (command is not AlarmCommand)
+            {
+                log.Time += Second / 2;
+                log.Add(command is LeaseExpireCommand expiry ? expiry with { Term = LeaderTerm } : command);
+            }
+        }
+    }
+
+    private static void RandomEntries(GoldenLog log)
+    {
+        Random random = new(1);
+        while (log.Entries.Count < 400)
+        {
+            log.Add(IndexReplicaTests.Draw(random, log.State));
+        }
+    }
+
+    private static void RandomMaps(GoldenLog log, int seed, bool withUsers)
+    {
+        RandomCommands commands = new(new Random(seed), log.Machine, withUsers);
+        while (log.Entries.Count < 1500)
+        {
+            log.Time += Second / 2;
+            log.Add(commands.Next());
         }
     }
 

@@ -68,6 +68,37 @@ internal sealed class IndexReplicaTests
         Assert.That(compared, Is.GreaterThan(1000));
     }
 
+    [Test]
+    public void Restarts_and_snapshots_change_no_outcome_of_any_command([ValueSource(nameof(Seeds))] int seed)
+    {
+        DirectoryInfo root = Directory.CreateTempSubdirectory("loom-entries-");
+        using (CheckpointDirectory steady = new(root.CreateSubdirectory("steady").FullName))
+        {
+            RandomCommands commands = new(new Random(seed), steady.Machine, withUsers: seed % 2 == 1);
+            for (int round = 0; round < 6; round++)
+            {
+                using CheckpointDirectory other = new(root.CreateSubdirectory("other").FullName);
+                if (round % 3 == 2)
+                {
+                    _ = steady.Apply(CommandWriter.Encode(commands.Next()));
+                    using IStateInstallation snapshot = other.Collect(steady);
+                    snapshot.Complete();
+                    other.Switch(snapshot);
+                }
+
+                for (int step = 0; step < 300; step++)
+                {
+                    byte[] command = CommandWriter.Encode(commands.Next());
+                    Assert.That(Apply(other, command), Is.EqualTo(Apply(steady, command)));
+                }
+
+                other.Checkpoint();
+            }
+        }
+
+        root.Delete(recursive: true);
+    }
+
     /// <summary>One replica knows that the entry was born at revision 2. The other has only the version of revision 3.</summary>
     [Test]
     public void No_condition_depends_on_a_birth_that_is_compacted()
@@ -128,7 +159,7 @@ internal sealed class IndexReplicaTests
             < 28 => new CompactCommand(past),
             < 29 => Of(new DeleteOperation(Map.Whole with { Start = random.Next(2) == 0 ? Key() : Map.Whole.Start })),
             < 33 => Of(new DeleteOperation(KeyRange.Single(Key()))),
-            < 36 => new TransactionCommand(StoredShape.Replace(Map, state.Catalog.Shapes.Of(Map.Name).Shape, Key())),
+            < 36 => new TransactionCommand(StoredShape.Replace(Map, state.Catalog.ShapeOf(Map.Name).Shape, Key())),
             < 50 => Of(Put() with { Value = default, KeepValue = true }),
             < 75 => new TransactionCommand(new([unchanged], [Put()], [])),
             _ => Of(Put(), Put()),

@@ -188,7 +188,7 @@ internal sealed class StoredSelectorTests
         Term large = Tag with { Name = new string('x', 60_000) };
         async Task FillAsync()
         {
-            for (int map = 0; map <= Catalog.MaxBytes / 60_000; map++)
+            for (int map = 0; map <= CatalogShares.MaxBytes / 60_000; map++)
             {
                 await store.ApplyAsync(OfTags($"m{map}", "x", large));
             }

@@ -95,7 +95,7 @@ internal sealed class AlarmTableTests
         Assert.That(
             Convert.ToHexString(state.Encode()),
             Is.EqualTo(
-                "0C"
+                "0E"
                     + "0C00000000000000"
                     + "0700000000000000"
                     + "0500000000000000"
@@ -115,7 +115,7 @@ internal sealed class AlarmTableTests
         Assert.That(
             Convert.ToHexString(MachineState.Initial.Encode()),
             Is.EqualTo(
-                "0C"
+                "0E"
                     + "0100000000000000"
                     + "FFFFFFFFFFFFFFFF"
                     + "0000000000000000"
@@ -141,7 +141,7 @@ internal sealed class AlarmTableTests
         AllLeases leases = new([new Lease(4, 60, 9, "b"), new Lease(5, 60, 9, "a")]);
         MachineState state = MachineState.Initial with { Leases = leases, Import = new ImportState(1, 2, 3) };
         const string Header =
-            "0D"
+            "0F"
             + "0100000000000000"
             + "FFFFFFFFFFFFFFFF"
             + "0000000000000000"
@@ -188,12 +188,12 @@ internal sealed class AlarmTableTests
 
         Assert.That(() => MachineState.Decode([.. good, 0]), Throws.TypeOf<RaftException>());
         Assert.That(
-            () => MachineState.Decode([14, .. good[1..]]),
+            () => MachineState.Decode([16, .. good[1..]]),
             Throws
                 .TypeOf<RaftException>()
                 .With.Property("Code")
                 .EqualTo(RaftErrorCode.CannotOpen)
-                .And.Message.Contains("format 14")
+                .And.Message.Contains("format 16")
         );
         Assert.That(
             () =>

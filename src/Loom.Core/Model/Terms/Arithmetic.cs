@@ -9,8 +9,8 @@ namespace Loom.Core.Model;
 /// </remarks>
 internal static class Arithmetic
 {
-    /// <summary>Computes an operator on two values that are not null.</summary>
-    public static Scalar Apply(Term term, in Scalar left, in Scalar right)
+    /// <summary>Computes an operator on two values that are not null. An overflow is charged as an exception.</summary>
+    public static Scalar Apply(Term term, in Scalar left, in Scalar right, Action<long>? charge)
     {
         try
         {
@@ -26,12 +26,13 @@ internal static class Arithmetic
         }
         catch (Exception outside) when (outside is OverflowException or ArgumentOutOfRangeException)
         {
+            charge?.Invoke(Evaluator.ExceptionBytes);
             return Scalar.Null;
         }
     }
 
-    /// <summary>Casts a number to the form of a term.</summary>
-    public static Scalar Convert(Term term, in Scalar value)
+    /// <summary>Casts a number to the form of a term. An overflow is charged as an exception.</summary>
+    public static Scalar Convert(Term term, in Scalar value, Action<long>? charge)
     {
         try
         {
@@ -54,6 +55,7 @@ internal static class Arithmetic
         }
         catch (OverflowException)
         {
+            charge?.Invoke(Evaluator.ExceptionBytes);
             return Scalar.Null;
         }
     }

@@ -163,7 +163,15 @@ internal sealed partial class Evaluator
                 elements[term.Position] = (items.Current.NameIn(list), items.Current.ValueIn(list));
                 if (Holds(term.Operands[1]))
                 {
-                    result.Add(Charged(Evaluate(term.Operands[2])));
+                    Scalar value = Charged(Evaluate(term.Operands[2]));
+                    if (term.Kind is TermKind.Min or TermKind.Max)
+                    {
+                        // Each element is compared with the best so far, which may be much longer.
+                        _ = AsText(value);
+                        _ = AsText(result.Result);
+                    }
+
+                    result.Add(value);
                 }
             }
 

@@ -19,11 +19,17 @@ internal delegate void TermCheck(Scalar operand, Scalar result);
 /// </remarks>
 internal sealed partial class Evaluator
 {
+    /// <summary>The charge for an exception that does not end the work. One takes as long as a hundred terms.</summary>
+    public const int ExceptionBytes = 8 << 10;
+
     /// <summary>The charge for one term, in the bytes of rule S12.</summary>
     private const int TermBytes = 64;
 
     /// <summary>The charge for each byte of a text that can grow beyond its record. It makes a budget of work bound the memory.</summary>
     private const int CopyBytes = 64;
+
+    /// <summary>A search for a text may compare it at each position. This many compared bytes count as one of work.</summary>
+    private const int ComparedPerByte = 128;
 
     private Scalar id;
     private Scalar record;
@@ -169,29 +175,31 @@ internal sealed partial class Evaluator
         };
     }
 
-    private static Scalar Apply(Term term, in Scalar left, in Scalar right) =>
+    private Scalar Apply(Term term, in Scalar left, in Scalar right) =>
         term.Kind switch
         {
             TermKind.Equal => Scalar.Of(left.Equals(right) && (left.IsNull || !left.IsUnordered)),
-            TermKind.Less => Scalar.Of(!left.IsUnordered && !right.IsUnordered && Scalar.Compare(left, right) < 0),
-            TermKind.LessOrEqual => Scalar.Of(
-                !left.IsUnordered && !right.IsUnordered && Scalar.Compare(left, right) <= 0
-            ),
+            TermKind.Less => Scalar.Of(!left.IsUnordered && !right.IsUnordered && Compare(left, right) < 0),
+            TermKind.LessOrEqual => Scalar.Of(!left.IsUnordered && !right.IsUnordered && Compare(left, right) <= 0),
             TermKind.CompareOrdinal => TextFunctions.CompareOrdinal(left, right),
             TermKind.Concat => Scalar.OfText((byte[])[.. left.Bytes, .. right.Bytes]),
             _ when left.IsNull || right.IsNull => Scalar.Null,
-            TermKind.Contains => Scalar.Of(left.Bytes.IndexOf(right.Bytes) >= 0),
+            TermKind.Contains => Scalar.Of(left.Bytes.IndexOf(Sought(right, left).Bytes) >= 0),
             TermKind.StartsWith => Scalar.Of(left.Bytes.StartsWith(right.Bytes)),
             TermKind.EndsWith => Scalar.Of(left.Bytes.EndsWith(right.Bytes)),
-            TermKind.IndexOf => TextFunctions.IndexOf(left, right),
-            _ => Arithmetic.Apply(term, left, right),
+            TermKind.IndexOf => TextFunctions.IndexOf(left, Sought(right, left)),
+            _ => Arithmetic.Apply(term, left, right, Charge),
         };
 
     private Scalar Apply(Term term, in Scalar first, in Scalar second, in Scalar third) =>
         first.IsNull || second.IsNull || third.IsNull ? Scalar.Null
         : term.Kind == TermKind.Substring ? TextFunctions.Substring(first, second, third)
         : term.Kind == TermKind.Replace
-            ? TextFunctions.Replace(Charged(first, (long)CopyBytes * Math.Max(1, third.Length)), Charged(second), third)
+            ? TextFunctions.Replace(
+                Charged(first, (long)CopyBytes * Math.Max(1, third.Length)),
+                Sought(Charged(second), first),
+                third
+            )
         : TimeFunctions.NewDate(term, first.Integer, second.Integer, third.Integer);
 
     private bool HasOperand(Term[] conditions, bool thatHolds)
@@ -220,6 +228,16 @@ internal sealed partial class Evaluator
         return value;
     }
 
+    private int Compare(in Scalar left, in Scalar right) =>
+        left.Kind == ScalarKind.Text ? Scalar.Compare(AsText(left), AsText(right)) : Scalar.Compare(left, right);
+
+    /// <summary>Charges for the worst case of searching a text for a part, and returns that part.</summary>
+    private Scalar Sought(in Scalar part, in Scalar text)
+    {
+        Charge?.Invoke((long)Math.Max(0, text.Length - part.Length) * part.Length / ComparedPerByte);
+        return part;
+    }
+
     /// <summary>Computes a function of one operand, which is not null.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private Scalar Apply(Term term, in Scalar operand) =>
@@ -236,11 +254,11 @@ internal sealed partial class Evaluator
             TermKind.Upper => TextFunctions.ToUpper(AsText(operand)),
             TermKind.Trim => TextFunctions.Trim(Charged(operand)),
             TermKind.TimePart => TimeFunctions.PartOf(term.Name!, operand),
-            TermKind.Convert => Arithmetic.Convert(term, operand),
+            TermKind.Convert => Arithmetic.Convert(term, operand, Charge),
             _ => Scalar.Of(!operand.IsTrue),
         };
 
-    /// <summary>Charges for a change of case, which looks each letter outside of ASCII up in a table.</summary>
+    /// <summary>Charges for a change of case or for an order, which look each letter outside of ASCII up in a table.</summary>
     private Scalar AsText(in Scalar value) => Charged(value, Ascii.IsValid(value.Bytes) ? 2 : TermBytes);
 
     private Scalar EnumNameOf(in Scalar json)

@@ -76,15 +76,26 @@ internal static class TextOrder
         return [.. folded];
     }
 
-    private static byte[] Escaped(byte[] text) =>
-        text.AsSpan().ContainsAnyInRange((byte)0, Escape)
-            ?
-            [
-                .. text.SelectMany(
-                    IEnumerable<byte> (one) => one <= Escape ? [Escape, (byte)(one + Escape + 1)] : [one]
-                ),
-            ]
-            : text;
+    private static byte[] Escaped(byte[] text)
+    {
+        if (!text.AsSpan().ContainsAnyInRange((byte)0, Escape))
+        {
+            return text;
+        }
+
+        List<byte> escaped = new(2 * text.Length);
+        foreach (byte one in text)
+        {
+            if (one <= Escape)
+            {
+                escaped.Add(Escape);
+            }
+
+            escaped.Add(one <= Escape ? (byte)(one + Escape + 1) : one);
+        }
+
+        return [.. escaped];
+    }
 
     /// <summary>The letters, in lower case, that sort as others.</summary>
     private static (string Plain, string Accented)[] Accents =>

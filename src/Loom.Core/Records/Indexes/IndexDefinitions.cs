@@ -96,7 +96,7 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
     public async Task IndexNowAsync(IndexLayout index, IEnumerable<ReadOnlyMemory<byte>> records, CancellationToken ct)
     {
         const int RecordsInRequest = 16;
-        IndexOperation step = IndexOperation.Of(IndexAction.Build, Keys, index.Id);
+        IndexOperation step = IndexOperation.Of(IndexAction.IndexRecord, Keys, index.Id);
         foreach (
             IndexOperation[] some in records
                 .Select(key => step with { Records = KeyRange.Single(key) })
