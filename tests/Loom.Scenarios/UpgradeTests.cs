@@ -92,6 +92,55 @@ public sealed class UpgradeTests
         await RequireSameStateAsync(cluster, user);
     }
 
+    /// <summary>
+    /// The next build stops an increment at the largest number, where the earlier one refuses it. If a member used its own
+    /// rule while the others run, their states would differ.
+    /// </summary>
+    [Test]
+    [Explicit(TwoBuildsTests.HowToRun)]
+    [Category(TwoBuildsTests.Category)]
+    public async Task A_changed_rule_holds_only_for_the_entries_after_the_level_is_raised()
+    {
+        using ProcessCluster cluster = Clusters.NewThree(null);
+        cluster.Members.ToList().ForEach(one => one.Program = Path.Combine(TwoBuildsTests.EarlierBuild, "loom.dll"));
+        await cluster.ServeAsync();
+        UserTraffic user = await UserTraffic.StartAsync(cluster);
+
+        foreach (MemberProcess member in cluster.Members)
+        {
+            member.Program = Path.Combine(TwoBuildsTests.NextBuild, "loom.dll");
+            await ReplaceAsync(cluster, user, member, null);
+            foreach (MemberProcess proposer in cluster.Members)
+            {
+                await Assert.ThatAsync(() => OverflowAsync(proposer), Throws.InstanceOf<OverflowException>());
+            }
+        }
+
+        await LoomAsync(cluster, cluster.Members[0], Raise, "-> '2'");
+        Assert.That(await OverflowAsync(cluster.Members[0]), Is.EqualTo(long.MaxValue));
+
+        // This member replays entries of both levels.
+        cluster.Members[1].Kill();
+        cluster.Start(cluster.Members[1]);
+        await cluster.WaitUntilServingAsync();
+        await user.StopAsync();
+        await RequireSameStateAsync(cluster, user);
+        Assert.That(cluster.Outputs(), Does.Not.Contain("differs"), "a repair must not hide it");
+
+        async Task<long> OverflowAsync(MemberProcess member)
+        {
+            LoomClientOptions asRoot = new()
+            {
+                Endpoints = [member.ClientUrl],
+                User = "root",
+                Password = cluster.RootPassword,
+            };
+            await using LoomClient client = new(asRoot);
+            await client.PutAsync("counter", long.MaxValue - 1);
+            return await client.IncrementAsync("counter", 2);
+        }
+    }
+
     /// <summary>Repeats a command until it prints this text: a member may still be connecting.</summary>
     private static Task<CommandRun> LoomAsync(
         ProcessCluster cluster,

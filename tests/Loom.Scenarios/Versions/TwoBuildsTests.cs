@@ -20,6 +20,10 @@ internal sealed class TwoBuildsTests
     public static string EarlierBuild =>
         Environment.GetEnvironmentVariable("LOOM_EARLIER_BUILD") ?? throw new InvalidOperationException(HowToRun);
 
+    /// <summary>The folder of a node that has one more feature level, with a changed rule (.ci/next-rule.patch).</summary>
+    public static string NextBuild =>
+        Environment.GetEnvironmentVariable("LOOM_NEXT_BUILD") ?? throw new InvalidOperationException(HowToRun);
+
     [Test]
     public async Task An_upgrade_and_its_rollback_lose_nothing([Values] bool withFaults)
     {
