@@ -19,7 +19,7 @@ internal sealed partial class GoldenLogTests
         + "Do not edit the file. Keep the old behaviour, and put the new one behind a new feature level (StagedView.Level). "
         + "tests/Loom.Store.Tests/Golden/README.md has the steps.";
 
-    // The decoder stops the first four before any rule. The others take thousands of entries, so their limits are pinned.
+    // The decoder stops the first four before any rule. The last takes thousands of entries, so its limits are pinned.
     private static readonly string[] NotInLogs =
     [
         "InvalidSort",
@@ -27,7 +27,6 @@ internal sealed partial class GoldenLogTests
         "PermissionNotGiven",
         "TooManyOperations",
         "TooManyLeases",
-        "AuthLimitExceeded",
     ];
 
     private static string Folder => Path.Combine(TestRun.Repository, "tests", "Loom.Store.Tests", "Golden");
