@@ -47,8 +47,8 @@ public interface ILoomAuth
 
     /// <summary>Adds a user without roles.</summary>
     /// <param name="name">The name of the user, at most 256 bytes of UTF-8.</param>
-    /// <param name="password">At most 72 bytes of UTF-8, of which only a hash is stored. Pass null for a user who can
-    /// never log in with a password, such as one who has a client certificate.</param>
+    /// <param name="password">At most 72 bytes of UTF-8, of which only a hash is stored. Pass null or an empty text for a
+    /// user who can never log in with a password, such as one who has a client certificate.</param>
     /// <param name="cancellationToken">Stops the waiting. The change may still take effect.</param>
     /// <returns>The current revision of the store, which changes of users and roles do not raise.</returns>
     /// <exception cref="LoomException">UserNameEmpty, UserExists or AuthLimitExceeded.</exception>

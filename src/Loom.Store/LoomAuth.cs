@@ -143,8 +143,11 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     )
     {
         ArgumentNullException.ThrowIfNull(name);
-        byte[] hash = password is null ? [] : await HashAsync(password, cancellationToken).ConfigureAwait(false);
-        return await ChangeAsync(new UserAddCommand(name, hash, password is not null), cancellationToken)
+
+        // Scripts for etcd add the user of a certificate with an empty password. etcd lets any caller log in with that.
+        bool hasPassword = !string.IsNullOrEmpty(password);
+        byte[] hash = hasPassword ? await HashAsync(password!, cancellationToken).ConfigureAwait(false) : [];
+        return await ChangeAsync(new UserAddCommand(name, hash, hasPassword), cancellationToken)
             .ConfigureAwait(false);
     }
 

@@ -222,7 +222,9 @@ internal sealed class LoomAuthTests
     [Test]
     public async Task An_empty_password_is_neither_set_nor_accepted()
     {
-        await RefusedAsync(() => store.Auth.AddUserAsync("bob", ""), LoomErrorCode.InvalidRequest);
+        await store.Auth.AddUserAsync("robot", "");
+        Assert.That((await store.Auth.GetUserRolesAsync("robot")).HasNoPassword);
+        await RefusedAsync(() => store.Auth.AuthenticateAsync("robot", ""), LoomErrorCode.NoPasswordUser);
         await RefusedAsync(() => store.Auth.ChangePasswordAsync("ann", ""), LoomErrorCode.InvalidRequest);
 
         // The hash of the empty password, as an import from etcd may bring it.
