@@ -231,9 +231,7 @@ public sealed class LoomClient : ILoomStore
             return await running.RangeAsync(this, query).ConfigureAwait(false);
         }
 
-        ReadRequest read = OperationRequests.Read(new RangeOperation(query), query.MaxBytes);
-        ReadResponse response = await calls.ReadAsync(read, consistency, cancellationToken).ConfigureAwait(false);
-        return ClientTranslation.Result(response.Range, new Revision(response.Revision));
+        return await WholePages.ReadAsync(calls, query, consistency, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>

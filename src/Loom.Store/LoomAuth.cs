@@ -18,6 +18,15 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     private readonly LoomStateMachine machine = access.Replica.Machine;
     private readonly PasswordHashes passwords = access.Passwords;
 
+    /// <summary>
+    /// The auth revision of this replica's own state, or 0 while authentication is disabled. A password that is wrong
+    /// stays wrong for as long as this number stays the same.
+    /// </summary>
+    public long LocalRevision => machine.Current.Auth.State is { IsEnabled: true } auth ? auth.Revision : 0;
+
+    /// <summary>Waits until this replica has each change of users that was acknowledged before the call.</summary>
+    public ValueTask CatchUpAsync(CancellationToken cancellationToken) => access.BarrierAsync(cancellationToken);
+
     public async Task<AuthStatus> GetStatusAsync(CancellationToken cancellationToken = default)
     {
         (AuthState auth, Revision revision) = await ReadAsync(static (_, user) => user.IsRoot, cancellationToken)
@@ -147,8 +156,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
         // Scripts for etcd add the user of a certificate with an empty password. etcd lets any caller log in with that.
         bool hasPassword = !string.IsNullOrEmpty(password);
         byte[] hash = hasPassword ? await HashAsync(password!, cancellationToken).ConfigureAwait(false) : [];
-        return await ChangeAsync(new UserAddCommand(name, hash, hasPassword), cancellationToken)
-            .ConfigureAwait(false);
+        return await ChangeAsync(new UserAddCommand(name, hash, hasPassword), cancellationToken).ConfigureAwait(false);
     }
 
     public Task<Revision> DeleteUserAsync(string name, CancellationToken cancellationToken = default) =>

@@ -31,9 +31,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         Operation? operation = request.Operation.IsEmpty ? null : DataDecoding.Decode(request.Operation, context);
         if (operation is RangeOperation { Query: var query })
         {
-            RangeResult read = await WithinBudgetAsync(context, request.MaxBytes, isWrite: false, bytes =>
-                caller.RangeAsync(query with { MaxBytes = bytes }, consistency, ReadCancellation.Of(query, context))
-            );
+            RangeResult read = await ReadRangeAsync(caller, query, request.MaxBytes, consistency, context);
             ReadResponse response = new() { Revision = read.Revision.Number, Range = new Wire.RangeResponse() };
             ResponseTranslation.Fill(response.Range, read);
             return response;
@@ -267,6 +265,36 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
                 throw new LoomException(large.Code, large.Text);
             }
         }
+    }
+
+    /// <summary>
+    /// Reads a range as <see cref="WithinBudgetAsync{T}"/> would. The result may be a <see cref="ShortPage"/>, which
+    /// the client completes, unless the client has its own limit in bytes.
+    /// </summary>
+    private async ValueTask<RangeResult> ReadRangeAsync(
+        ILoomReplica caller,
+        RangeQuery query,
+        long allowed,
+        ReadConsistency consistency,
+        ServerCallContext context
+    )
+    {
+        if (allowed > 0 || responses is null)
+        {
+            return await WithinBudgetAsync(context, allowed, isWrite: false, bytes => ReadAsync(query, bytes));
+        }
+
+        try
+        {
+            return await ReadAsync(query, smallBytes);
+        }
+        catch (ResponseTooLargeException large)
+        {
+            return await responses.ReadRangeAsync(context, query, large.Bytes, ReadAsync);
+        }
+
+        ValueTask<RangeResult> ReadAsync(RangeQuery page, long bytes) =>
+            caller.RangeAsync(page with { MaxBytes = bytes }, consistency, ReadCancellation.Of(page, context));
     }
 
     private static ReadConsistency ConsistencyOf(ReadRequest request) =>

@@ -135,7 +135,7 @@ internal sealed class LoomDashboard
             await caller.AdmitToStatusAsync(limit.Token);
         }
 
-        JsonBody sent = new(context.Request.BodyReader, requests.Of(context), Timeout);
+        JsonBody sent = JsonBody.Of(context, requests, Timeout);
         try
         {
             JsonElement body = await DashboardCall.ReadBodyAsync(sent, limit.Token);

@@ -81,15 +81,7 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
         );
         context.Features.Set<IHttpResponseBodyFeature>(response);
         CallTicket.CurrentAccount = CallTicket.Of(context)?.Account;
-        try
-        {
-            await next(context);
-        }
-        finally
-        {
-            requests.End();
-        }
-
+        await next(context);
         if (!response.IsSmall)
         {
             await response.FinishAsync(context.RequestAborted);

@@ -72,8 +72,14 @@ internal sealed record EtcdLimits
         init;
     }
 
+    /// <summary>
+    /// The memory that all copies of one response may take. It may exceed <see cref="ResponseMemoryBytes"/>, so that a
+    /// full export works, but not what the process has beside a full key index.
+    /// </summary>
+    public long LargestResponseBytes { get; init; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4;
+
     /// <summary>How long a large response waits for memory before its call is refused.</summary>
-    public TimeSpan QueueTimeout { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan QueueTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long the server waits for the rest of a request that has started to arrive.</summary>
     public TimeSpan BodyTimeout { get; init; } = TimeSpan.FromSeconds(30);

@@ -175,8 +175,8 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         long large,
         ServerCallContext context
     ) =>
-        responses.ReadAsync(context, large, bytes =>
-            store.RangeAsync(query with { MaxBytes = bytes }, ReadConsistency.Local, context.CancellationToken)
+        responses.ReadRangeAsync(context, query, large, (page, bytes) =>
+            store.RangeAsync(page with { MaxBytes = bytes }, ReadConsistency.Local, context.CancellationToken)
         );
 
     /// <summary>

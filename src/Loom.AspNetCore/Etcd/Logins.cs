@@ -25,6 +25,10 @@ internal sealed class Logins(RefusedLogins refused, LoginPace pace, ILogger<Logi
     // The lifetime of a local token. Using the token does not extend it.
     private static readonly TimeSpan LocalTimeToLive = TimeSpan.FromMinutes(5);
 
+    // How long a repeated wrong password waits for its refusal, so that a client which retries at once stays cheap.
+    private static readonly TimeSpan RepeatDelay = TimeSpan.FromMilliseconds(250);
+
+    private readonly WrongPasswords wrong = new();
     private readonly LogThrottle line = LogThrottle.EveryTenSeconds();
 
     // The signer of local tokens is lazy, because its key loads OpenSSL, and most members never need it.
@@ -50,7 +54,8 @@ internal sealed class Logins(RefusedLogins refused, LoginPace pace, ILogger<Logi
     {
         // Only a replica can check a password, and only a replica serves logins.
         LoomAuth ofReplica = (LoomAuth)auth;
-        RateLimitLease? place = await pace.EnterAsync(request, cancellationToken);
+        RateLimitLease? place = await EnterAsync(ofReplica, request, cancellationToken);
+        long authRevision = ofReplica.LocalRevision;
 
         // A hash takes long enough for a flood to evict its call. The queue of passwords bounds such calls.
         request.Ticket?.Keep();
@@ -64,13 +69,58 @@ internal sealed class Logins(RefusedLogins refused, LoginPace pace, ILogger<Logi
             when (exception.Code is LoomErrorCode.AuthenticationFailed or LoomErrorCode.NoPasswordUser)
         {
             refused.Add(request.User, request.Peer, request.From);
-            pace.Penalize(place);
-            place = null;
+
+            // Of several logins with one wrong password, only the first is a guess. If users have changed meanwhile,
+            // it is not known at which revision the password was wrong.
+            if (authRevision != ofReplica.LocalRevision || wrong.TryAdd(request, authRevision, exception))
+            {
+                pace.Penalize(place);
+                place = null;
+            }
+
             throw;
         }
         finally
         {
             place?.Dispose();
+        }
+    }
+
+    /// <summary>Waits for a place in which to check a password, and throws instead if that is known to be wrong.</summary>
+    private async Task<RateLimitLease> EnterAsync(LoomAuth auth, LoginRequest request, CancellationToken token)
+    {
+        while (true)
+        {
+            if (wrong.Find(request, auth.LocalRevision) is not null)
+            {
+                await RefuseAgainAsync(auth, request, token);
+            }
+
+            // A login that was ahead in the queue may have had the same password.
+            RateLimitLease place = await pace.EnterAsync(request, token);
+            if (wrong.Find(request, auth.LocalRevision) is null)
+            {
+                return place;
+            }
+
+            place.Dispose();
+        }
+    }
+
+    /// <summary>Refuses a password that was wrong before. It returns if users have changed since.</summary>
+    private async Task RefuseAgainAsync(LoomAuth auth, LoginRequest request, CancellationToken token)
+    {
+        await Task.Delay(RepeatDelay, token);
+        if (!request.AllowsLocal)
+        {
+            // Another member may just have made this very password the right one.
+            await auth.CatchUpAsync(token);
+        }
+
+        if (wrong.Find(request, auth.LocalRevision) is { } error)
+        {
+            refused.Add(request.User, request.Peer, request.From);
+            throw error;
         }
     }
 

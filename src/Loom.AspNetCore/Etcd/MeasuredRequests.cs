@@ -13,8 +13,9 @@ namespace Loom.AspNetCore.Etcd;
 /// Wraps the request body of one gRPC call, so that a request cannot exhaust the server's memory before it is parsed.
 /// </summary>
 /// <remarks>
-/// <para>A large request takes memory from the <see cref="RequestBudget"/> as it arrives. When it is complete, its
-/// fields are counted before the parser sees it. The memory is released when the request has been read.</para>
+/// <para>A large request is charged to its caller as it arrives. When it is complete, its fields are counted before the
+/// parser sees it. It never waits here, because its unread bytes would fill the window of its connection, and stop the
+/// very requests that it waits for.</para>
 /// <para>A large request that has started must keep arriving: after each step of memory that it takes, it has
 /// <paramref name="timeout"/> to need the next one or to end. Otherwise a client that sends a byte now and then would
 /// hold the memory for ever.</para>
@@ -27,18 +28,18 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
     private const int HeaderBytes = 5;
     private const byte Compressed = 1;
 
-    private readonly Lock gate = new();
     private SequencePosition begin;
-    private long held;
+
+    // How many whole steps of the current request have arrived, and when the next one is due.
+    private long steps;
     private long until;
-    private bool hasEnded;
 
     public PipeReader Reader => this;
 
     [SuppressMessage("ApiDesign", "RS0030", Justification = "It reads only the result of a task that has completed.")]
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        if (held > 0)
+        if (steps > 0)
         {
             return ReadOnAsync(cancellationToken);
         }
@@ -64,7 +65,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
     {
         if (!consumed.Equals(begin))
         {
-            Give();
+            steps = 0;
         }
 
         inner.AdvanceTo(consumed, examined);
@@ -72,25 +73,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
 
     public override void CancelPendingRead() => inner.CancelPendingRead();
 
-    public override void Complete(Exception? exception = null)
-    {
-        Give();
-        inner.Complete(exception);
-    }
-
-    /// <summary>
-    /// Returns the memory that the call's requests hold to the <see cref="RequestBudget"/>, when the gRPC call has
-    /// ended. That is needed because gRPC never completes the reader, and leaves a request that it refuses unread. A
-    /// read of a stream may still be under way.
-    /// </summary>
-    public void End()
-    {
-        lock (gate)
-        {
-            hasEnded = true;
-            budget.Give(ref held);
-        }
-    }
+    public override void Complete(Exception? exception = null) => inner.Complete(exception);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ReadResult> AwaitAsync(ValueTask<ReadResult> read) => Measure(await read);
@@ -104,22 +87,14 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         {
             return Measure(await inner.ReadAsync(slow.Token));
         }
-        catch (Exception exception)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            // Release the memory, because nothing reads on after a failure. A cancelled read may be repeated, and then
-            // measures anew.
-            Give();
-            if (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested)
-            {
-                throw new RpcException(
-                    new Status(
-                        StatusCode.DeadlineExceeded,
-                        $"the rest of the request did not arrive within {timeout.TotalSeconds} s"
-                    )
-                );
-            }
-
-            throw;
+            throw new RpcException(
+                new Status(
+                    StatusCode.DeadlineExceeded,
+                    $"the rest of the request did not arrive within {timeout.TotalSeconds} s"
+                )
+            );
         }
     }
 
@@ -158,7 +133,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         if (buffer.Length - HeaderBytes >= length)
         {
             // The later requests of a stream that have already arrived take memory too.
-            if (!budget.TryCharge(buffer.Length))
+            if (!budget.TryCharge(buffer.Length, parts: 0))
             {
                 throw Busy();
             }
@@ -181,24 +156,10 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         }
     }
 
-    private void Give()
-    {
-        if (held > 0)
-        {
-            lock (gate)
-            {
-                budget.Give(ref held);
-            }
-        }
-    }
-
     private void Require(long bytes, int fields)
     {
-        long before = held;
         if (fields > budget.MaxParts)
         {
-            Give();
-
             // Only a transaction has good reasons for many fields, so only it gets etcd's error for too many
             // operations.
             throw shape.Type == Loom.Client.Protos.Etcd.TxnRequest.Descriptor
@@ -212,23 +173,15 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         }
 
         RequireLogin(bytes, fields);
-        if (!TryGrow(bytes, fields))
+        if (!budget.TryCharge(bytes, fields))
         {
-            Give();
             throw Busy();
         }
 
-        if (held > before)
+        if (bytes / RequestBudget.FreeBytes > steps)
         {
+            steps = bytes / RequestBudget.FreeBytes;
             until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
-        }
-    }
-
-    private bool TryGrow(long bytes, int fields)
-    {
-        lock (gate)
-        {
-            return hasEnded || budget.TryGrow(ref held, bytes, fields);
         }
     }
 }

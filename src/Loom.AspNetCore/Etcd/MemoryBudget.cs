@@ -3,76 +3,129 @@ using Loom.AspNetCore.Etcd.Admission;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Limits how many bytes the requests that are being read hold together. A call that needs no more than
-/// <see cref="FreeBytes"/> takes nothing from the budget, so small calls never wait for large ones.
+/// A pool of memory that large responses or large JSON requests share, with a queue of those that wait for it.
 /// </summary>
-/// <param name="bytes">The limit for all requests together.</param>
-/// <param name="share">The limit for the requests of one connection.</param>
+/// <remarks>No account or connection holds more than its share, and a call that asks for more than a share counts as
+/// one share. Calls are served first come, first served, but one that waits only for its own share holds up no
+/// other.</remarks>
+/// <param name="bytes">The memory for all calls together.</param>
+/// <param name="share">The limit for the calls of one connection.</param>
 internal sealed class MemoryBudget(long bytes, long share = long.MaxValue)
 {
-    /// <summary>
-    /// The bytes that a call's request may hold without counting towards the shared memory limit. A larger request
-    /// reserves memory in multiples of this size.
-    /// </summary>
-    public const int FreeBytes = 64 * 1024;
+    private const int MostWaiting = 4096;
 
     private readonly Lock gate = new();
+    private readonly LinkedList<Lease> waiting = [];
     private readonly Holdings taken = new(bytes, share);
-
-    /// <summary>The max number of bytes that the requests of one connection may hold.</summary>
-    public long Share { get; } = Math.Min(bytes, share);
+    private readonly Holdings places = new(MostWaiting, MostWaiting);
+    private readonly long maxCounted = share;
 
     public long Taken => taken.Total;
 
     /// <summary>
-    /// Creates a limit for the memory of requests, as a fraction of the memory that the process may use. One connection
-    /// may hold half of it.
+    /// Requests <paramref name="needed"/> bytes for a call of this holder. They are granted at once or later,
+    /// and the caller must dispose of the returned reservation in both cases.
     /// </summary>
-    /// <param name="part">The divisor. For example, 16 gives a sixteenth of the memory.</param>
-    /// <param name="least">The min size of the budget in bytes.</param>
-    public static MemoryBudget OfMemory(int part, long least)
+    /// <returns>The lease, or null if too many calls are waiting already.</returns>
+    public Lease? Request(Holder holder, long needed)
     {
-        long bytes = Math.Max(least, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / part);
-        return new MemoryBudget(bytes, bytes / 2);
+        lock (gate)
+        {
+            if (!places.HasRoom(1) || !places.IsWithinShare(holder, 1))
+            {
+                return null;
+            }
+
+            Lease lease = new(this, holder, Math.Min(needed, maxCounted));
+            places.Add(holder, 1);
+            waiting.AddLast(lease);
+            Admit();
+            return lease;
+        }
     }
 
     /// <summary>
-    /// Raises the bytes that a call holds until they cover <paramref name="needed"/>. Returns false if the budget has
-    /// no room, and the call then keeps what it held.
+    /// Enlarges a granted lease to <paramref name="needed"/> bytes, or returns false if there is no room now. It never
+    /// waits, because two calls that hold memory could wait for each other.
     /// </summary>
-    public bool TryGrow(Holder holder, ref long held, long needed)
+    public bool TryGrow(Lease lease, long needed)
     {
-        if (needed <= FreeBytes || needed <= held)
-        {
-            return true;
-        }
-
-        long more = ((needed + FreeBytes - 1) / FreeBytes * FreeBytes) - held;
         lock (gate)
         {
-            if (!taken.HasRoom(more) || !taken.IsWithinShare(holder, more))
+            long more = Math.Max(0, needed - lease.Bytes);
+            if (!taken.HasRoom(more) || !taken.IsWithinShare(lease.Holder, more))
             {
                 return false;
             }
 
-            taken.Add(holder, more);
+            taken.Add(lease.Holder, more);
+            lease.Bytes += more;
+            return true;
         }
-
-        held += more;
-        return true;
     }
 
-    /// <summary>Returns all bytes that a call holds to the budget.</summary>
-    public void Give(Holder holder, ref long held)
+    /// <summary>Returns a granted lease of no bytes, for a call that learns its size only as it reads.</summary>
+    public Lease Begin(Holder holder) => new(this, holder, 0);
+
+    private void Release(Lease lease)
     {
-        if (held != 0)
+        lock (gate)
         {
-            lock (gate)
+            if (waiting.Remove(lease))
             {
-                taken.Add(holder, -held);
+                places.Add(lease.Holder, -1);
+            }
+            else
+            {
+                taken.Add(lease.Holder, -lease.Bytes);
             }
 
-            held = 0;
+            Admit();
+        }
+    }
+
+    private void Admit()
+    {
+        for (LinkedListNode<Lease>? node = waiting.First, next; node is not null; node = next)
+        {
+            next = node.Next;
+            Lease lease = node.Value;
+            if (!taken.IsWithinShare(lease.Holder, lease.Bytes))
+            {
+                continue;
+            }
+
+            if (!taken.HasRoom(lease.Bytes))
+            {
+                return;
+            }
+
+            waiting.Remove(node);
+            places.Add(lease.Holder, -1);
+            taken.Add(lease.Holder, lease.Bytes);
+            lease.Granted.SetResult();
+        }
+    }
+
+    /// <summary>
+    /// The memory that one call holds or waits for. Disposing of it releases the memory, or leaves the queue.
+    /// </summary>
+    internal sealed class Lease(MemoryBudget budget, Holder holder, long bytes) : IDisposable
+    {
+        private int isReleased;
+
+        public Holder Holder => holder;
+
+        public long Bytes { get; set; } = bytes;
+
+        public TaskCompletionSource Granted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public void Dispose()
+        {
+            if (Interlocked.Exchange(ref isReleased, 1) == 0)
+            {
+                budget.Release(this);
+            }
         }
     }
 }

@@ -3,13 +3,13 @@ using Loom.AspNetCore.Etcd.Admission;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Limits the memory that requests may cost: each one alone, and all that are being read together. The limit is needed
-/// because two bytes of a request can become an object of a hundred. gRPC,
-/// the JSON gateway and the dashboard share one budget.
+/// Limits the memory that a request may cost, because two bytes of a request can become an object of a hundred. Each
+/// request is charged to its caller. Large JSON requests of the gateway and the dashboard also share a budget while they
+/// are read, because each takes several times its size until it is parsed.
 /// </summary>
 /// <param name="maxJsonBytes">The max size of one request as JSON text. gRPC has its own limit for a message.</param>
 /// <param name="maxParts">The max number of parts in one request. A part is a protobuf field or a JSON value.</param>
-/// <param name="budget">The memory for all requests that are being read.</param>
+/// <param name="budget">The memory for all JSON requests that are being read.</param>
 /// <param name="connection">The id of the connection whose share these requests count towards.</param>
 /// <param name="ticket">The ticket of the call, whose account is charged for requests of any size.</param>
 internal sealed class RequestBudget(
@@ -20,11 +20,14 @@ internal sealed class RequestBudget(
     CallTicket? ticket = null
 )
 {
+    /// <summary>The memory that a request may take without any of the shared budget. A larger one takes multiples of it.</summary>
+    public const int FreeBytes = 64 << 10;
+
     /// <summary>
     /// The size up to which a request needs no memory from the shared budget, whatever is in it. Each protobuf field or
     /// JSON value takes at least two bytes, so such a request cannot have many.
     /// </summary>
-    public const int SmallBytes = MemoryBudget.FreeBytes / (1 + (BytesPerPart / 2));
+    public const int SmallBytes = FreeBytes / (1 + (BytesPerPart / 2));
 
     /// <summary>
     /// The estimated memory that one protobuf field or JSON value of a request takes beside its text: the parser's
@@ -46,7 +49,7 @@ internal sealed class RequestBudget(
     private const int PartsPerOperation = 32;
 
     /// <summary>
-    /// The divisor that gives the memory for all requests together: they get a sixteenth of the process's memory, but
+    /// The divisor that gives the memory for all JSON requests together: they get a sixteenth of the process's memory, but
     /// always room for four of the largest requests.
     /// </summary>
     private const int PartOfMemory = 16;
@@ -61,12 +64,12 @@ internal sealed class RequestBudget(
 
     public int MaxParts => maxParts;
 
-    public static RequestBudget For(EtcdLimits limits) =>
-        new(
-            JsonBytesOf(limits),
-            PartsOf(limits),
-            MemoryBudget.OfMemory(PartOfMemory, LargestAtATime * LargestCost(limits))
-        );
+    public static RequestBudget For(EtcdLimits limits)
+    {
+        long part = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / PartOfMemory;
+        long bytes = Math.Max(part, LargestAtATime * LargestCost(limits));
+        return new(JsonBytesOf(limits), PartsOf(limits), new MemoryBudget(bytes, share: bytes / 2));
+    }
 
     /// <summary>Returns the memory that the largest request of etcd's API takes.</summary>
     public static long LargestCost(EtcdLimits limits) => Cost(JsonBytesOf(limits), PartsOf(limits));
@@ -89,19 +92,61 @@ internal sealed class RequestBudget(
     /// takes any of the memory for large requests.
     /// </summary>
     public LoomErrorCode? LoginFault(long bytes, int parts) =>
-        bytes > StrangerBytes || Cost(bytes, parts) > MemoryBudget.FreeBytes ? ticket?.LoginFault : null;
-
-    /// <inheritdoc cref="CallTicket.TryCoverRequest"/>
-    public bool TryCharge(long bytes) => ticket?.TryCoverRequest(bytes) != false;
+        bytes > StrangerBytes || Cost(bytes, parts) > FreeBytes ? ticket?.LoginFault : null;
 
     /// <summary>
-    /// Reserves more memory for a request that is being read, until <paramref name="held"/> covers its bytes and its
-    /// parts (fields or JSON values) so far. Returns false if the budget has no room.
+    /// Charges the caller for a request of so many bytes and parts (fields or JSON values). Returns false if its share
+    /// has no room.
     /// </summary>
-    public bool TryGrow(ref long held, long bytes, int parts) =>
-        TryCharge(Cost(bytes, parts)) && budget.TryGrow(Holder, ref held, Cost(bytes, parts));
+    public bool TryCharge(long bytes, int parts) => ticket?.TryCoverRequest(Cost(bytes, parts)) != false;
 
-    public void Give(ref long held) => budget.Give(Holder, ref held);
+    /// <summary>
+    /// Waits until the budget has room for a JSON request of this length, before any of it is read. Returns null if the
+    /// request needs no room, or if too many wait.
+    /// </summary>
+    public async ValueTask<MemoryBudget.Lease?> ReserveAsync(long length, CancellationToken cancellationToken)
+    {
+        if (length <= FreeBytes || length > maxJsonBytes || ticket?.LoginFault is not null)
+        {
+            return null;
+        }
+
+        // The extra step is for the request's parts, which are not known yet.
+        MemoryBudget.Lease? lease = budget.Request(Holder, InSteps(length) + FreeBytes);
+        try
+        {
+            await (lease?.Granted.Task ?? Task.CompletedTask).WaitAsync(cancellationToken);
+            return lease;
+        }
+        catch (OperationCanceledException)
+        {
+            lease?.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Reserves more memory for a JSON request that is being read, until <paramref name="held"/> covers its bytes and
+    /// its values so far. Returns false if there is no room.
+    /// </summary>
+    public bool TryGrow(ref MemoryBudget.Lease? held, long bytes, int parts)
+    {
+        if (!TryCharge(bytes, parts))
+        {
+            return false;
+        }
+
+        long cost = Cost(bytes, parts);
+        if (cost <= FreeBytes || cost <= held?.Bytes)
+        {
+            return true;
+        }
+
+        held ??= budget.Begin(Holder);
+        return budget.TryGrow(held, InSteps(cost));
+    }
+
+    private static long InSteps(long bytes) => (bytes + FreeBytes - 1) / FreeBytes * FreeBytes;
 
     private static int JsonBytesOf(EtcdLimits limits) =>
         (int)Math.Min(int.MaxValue, (long)limits.MaxMessageBytes * JsonGrowth);

@@ -52,12 +52,6 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     private const int Copies = 2;
 
     /// <summary>
-    /// The memory that all copies of one response may take. It may exceed the budget, so that a full export works, but
-    /// not what the process has beside a full key index.
-    /// </summary>
-    private static readonly long LargestBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4;
-
-    /// <summary>
     /// The bytes of sent responses, half of the budget, after which a garbage collection is requested. By itself the
     /// collector lets as much garbage pile up as was alive at its last run, which may have included the largest
     /// response. Serving that many bytes takes seconds of a core, and collecting them a tenth of that.
@@ -66,11 +60,14 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
 
     private readonly SemaphoreSlim readers = new(Math.Max(2, Environment.ProcessorCount));
     private readonly Lock gate = new();
-    private readonly ResponseMemory values = new(bytes / 4, share: bytes / 8);
+    private readonly MemoryBudget values = new(bytes / 4, share: bytes / 8);
 
     // Two shares do not fit into this memory, so at most one response at a time is larger than it is counted as.
-    private readonly ResponseMemory ranges = new(bytes - (bytes / 4), share: bytes / 2);
+    private readonly MemoryBudget ranges = new(bytes - (bytes / 4), share: bytes / 2);
     private long garbage;
+
+    /// <inheritdoc cref="EtcdLimits.LargestResponseBytes"/>
+    public long LargestBytes { get; init; } = long.MaxValue;
 
     public long Taken => values.Taken + ranges.Taken;
 
@@ -88,6 +85,21 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
             bytes => ReadInTurnAsync(bytes, read, context.CancellationToken),
             untilCallEnds: true
         );
+
+    /// <summary>
+    /// Reads a large range as <see cref="ReadAsync{T}"/> does, but returns a <see cref="ShortPage"/> if this server can
+    /// never hold all that the query's limit allows.
+    /// </summary>
+    public Task<RangeResult> ReadRangeAsync(
+        ServerCallContext context,
+        RangeQuery query,
+        long needed,
+        Func<RangeQuery, long, ValueTask<RangeResult>> read
+    )
+    {
+        ShortPage page = new(query, LargestBytes / CopiesOf(context.GetHttpContext()), needed);
+        return ReadAsync(context, page.NeededBytes, bytes => page.ReadAsync(bytes, read));
+    }
 
     /// <summary>
     /// Waits for <paramref name="needed"/> bytes of memory, and then runs a write that has a large response, passing it
@@ -116,7 +128,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
         }
 
         long held = CopiesOf(response.HttpContext) * needed;
-        ResponseMemory.Lease? lease = Request(response.HttpContext, held);
+        MemoryBudget.Lease? lease = Request(response.HttpContext, held);
         if (lease is not { Granted.Task.IsCompleted: true })
         {
             lease?.Dispose();
@@ -135,10 +147,10 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     /// few values, and a larger one uses the pool for long ranges. With the default limits, a response of the largest
     /// value still uses the reserved pool.
     /// </summary>
-    private ResponseMemory.Lease? Request(HttpContext call, long needed) =>
+    private MemoryBudget.Lease? Request(HttpContext call, long needed) =>
         (needed <= bytes / 64 ? values : ranges).Request(Holder.Of(call), needed);
 
-    private void HoldUntilSent(HttpResponse response, ResponseMemory.Lease lease, long held) =>
+    private void HoldUntilSent(HttpResponse response, MemoryBudget.Lease lease, long held) =>
         response.OnCompleted(() =>
         {
             lease.Dispose();
@@ -160,7 +172,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
         {
             // The size is not known for old revisions, so only the read itself can show that a response is too large.
             needed = Math.Min(needed, largest);
-            ResponseMemory.Lease? lease = Request(call, copies * needed) ?? throw Full(copies * needed);
+            MemoryBudget.Lease? lease = Request(call, copies * needed) ?? throw Full(copies * needed);
             try
             {
                 await WaitAsync(lease, copies * needed, context.CancellationToken);
@@ -180,8 +192,8 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
             catch (ResponseTooLargeException) when (needed == largest)
             {
                 throw new LoomException(
-                    LoomErrorCode.RequestTooExpensive,
-                    $"The response has more than {largest >> 20} MiB, which the memory of this server cannot hold. Nothing was applied. Read in pages, with a limit."
+                    LoomErrorCode.ResponseTooLarge,
+                    $"The response has more than {largest >> 20} MiB, which the memory of this server cannot hold. Nothing was applied. Read in pages, with a limit, in the order of the keys and outside of a transaction."
                 );
             }
             catch (ResponseTooLargeException larger)
@@ -225,7 +237,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
         }
     }
 
-    private async Task WaitAsync(ResponseMemory.Lease lease, long needed, CancellationToken cancellationToken)
+    private async Task WaitAsync(MemoryBudget.Lease lease, long needed, CancellationToken cancellationToken)
     {
         try
         {

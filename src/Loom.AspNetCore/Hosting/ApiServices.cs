@@ -28,7 +28,12 @@ internal static class ApiServices
         services.AddSingleton(settings.Limits);
         services.AddSingleton(settings.EtcdVersion);
         services.AddSingleton(new NodeAddresses());
-        services.AddSingleton(new ResponseBudget(settings.Limits.ResponseMemoryBytes, settings.Limits.QueueTimeout));
+        services.AddSingleton(
+            new ResponseBudget(settings.Limits.ResponseMemoryBytes, settings.Limits.QueueTimeout)
+            {
+                LargestBytes = settings.Limits.LargestResponseBytes,
+            }
+        );
         if (settings.SignedTokens is { } signed)
         {
             services.AddSingleton(_ => signed.By(store().Time));
@@ -48,6 +53,12 @@ internal static class ApiServices
         services.AddSingleton<Logins>();
         services.AddSingleton(RequestBudget.For(settings.Limits));
         services.AddSingleton<CallBodies>();
+
+        // The gate also admits calls before the store is open, when no caller can be identified yet.
+        services.AddSingleton(provider => new Lazy<Callers>(
+            provider.GetRequiredService<Callers>,
+            LazyThreadSafetyMode.PublicationOnly
+        ));
         services.AddSingleton<CallGate>();
 
         services.AddSingleton<KvService>();

@@ -158,7 +158,8 @@ internal sealed class HostedApi : IAsyncDisposable
             );
         }
 
-        return state is not null ? services.GetRequiredService<CallGate>().RunAsync(context, serve) : serve(context);
+        CallGate gate = services.GetRequiredService<CallGate>();
+        return state is not null ? gate.RunAsync(context, serve) : gate.RunBeforeOpenAsync(context, serve);
     }
 
     private async Task ServeAsync(HttpContext context, string method, RequestDelegate serve)

@@ -173,7 +173,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.ResponseTooLarge,
             "response too large",
-            "A response takes more memory than the caller allows (RangeQuery.MaxBytes, Transaction.MaxBytes). Nothing was read.",
+            "A response takes more memory than the caller allows (RangeQuery.MaxBytes, Transaction.MaxBytes), or than the server can hold. Nothing was read.",
             "Read in pages, with a limit, or allow more."
         ),
         new(

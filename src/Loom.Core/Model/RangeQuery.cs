@@ -67,6 +67,10 @@ public sealed record RangeQuery
     /// <summary>Whether the store must look beyond the limit, to count the keys that it does not return.</summary>
     internal bool CountsRest => Limit > 0 && !SkipsCount && !CountOnly && !Range.IsSingle;
 
+    /// <summary>Whether the query reads a limited number of keys in their order, so that it can go on behind any of them.</summary>
+    internal bool IsPage =>
+        this is { Limit: > 0, SortTarget: SortTarget.Key, Source: RangeSource.Keys, Scan: null, CountOnly: false };
+
     /// <summary>Whether one of the four filters by revision is set.</summary>
     internal bool IsFiltered =>
         (MinModRevision.Number | MaxModRevision.Number | MinCreateRevision.Number | MaxCreateRevision.Number) != 0;

@@ -21,6 +21,7 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
 {
     public const int MaxUnfinished = 1024;
     private const int ShareOfFree = 3;
+    private const int MaxSpares = 128;
 
     private readonly Lock gate = new();
     private readonly Dictionary<IPAddress, int> held = [];
@@ -31,6 +32,18 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
     public int Open => Volatile.Read(ref open);
 
     public int Unfinished => unfinished.Count;
+
+    /// <summary>The places for probes. Their descriptors take at most half of the reserve that the budget keeps.</summary>
+    public SpareConnections Spares
+    {
+        get
+        {
+            lock (gate)
+            {
+                return field ??= new(Math.Clamp(budget.Places(open, Environment.TickCount64) / 32, 1, MaxSpares));
+            }
+        }
+    }
 
     /// <summary>
     /// Counts a client connection that was just accepted from this address, if the limits on connections allow one
@@ -91,6 +104,12 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
     /// </summary>
     public void Begin(ConnectionContext connection)
     {
+        // A spare connection has a limit of its own, and holds no slot that it could give to another.
+        if (SpareConnections.Includes(connection))
+        {
+            return;
+        }
+
         connection.Features.Set(
             unfinished.Add(
                 connection,
@@ -107,7 +126,8 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
     /// </summary>
     /// <returns>False if the connection was already finished, or was evicted.</returns>
     public bool Finish(ConnectionContext connection) =>
-        unfinished.Remove(connection.Features.Get<LinkedListNode<UnfinishedHandshakes<ConnectionContext>.Entry>>()!);
+        connection.Features.Get<LinkedListNode<UnfinishedHandshakes<ConnectionContext>.Entry>>() is { } node
+        && unfinished.Remove(node);
 
     /// <summary>
     /// Closes the oldest connection of a machine whose handshake is unfinished, to make room for that machine's next

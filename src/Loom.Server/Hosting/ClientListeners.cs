@@ -33,7 +33,8 @@ internal sealed class ClientListeners(IConnectionListenerFactory sockets, Client
         {
             while (await inner.AcceptAsync(cancellationToken) is { } accepted)
             {
-                if (connections.TryEnter(AddressOf(accepted)))
+                IPAddress? from = AddressOf(accepted);
+                if (connections.TryEnter(from) || connections.Spares.TryEnter(accepted, from))
                 {
                     return new Counted(accepted, connections);
                 }
@@ -104,7 +105,16 @@ internal sealed class ClientListeners(IConnectionListenerFactory sockets, Client
             IPAddress? from = AddressOf(inner);
             await inner.DisposeAsync();
             await base.DisposeAsync();
-            if (Interlocked.Exchange(ref left, 1) == 0)
+            if (Interlocked.Exchange(ref left, 1) != 0)
+            {
+                return;
+            }
+
+            if (SpareConnections.Includes(inner))
+            {
+                connections.Spares.Leave(inner);
+            }
+            else
             {
                 connections.Leave(from);
             }

@@ -129,6 +129,7 @@ internal sealed class NodeServer : IAsyncDisposable
         RequestBudget budget = application.Services.GetRequiredService<RequestBudget>();
         CallBodies bodies = application.Services.GetRequiredService<CallBodies>();
         SharedServices shared = new(application.Services);
+        application.Use(next => context => SpareConnections.RunAsync(context, next));
         application.Use(next => context => shared.RunAsync(context, next));
         application.Use(next =>
         {
@@ -361,6 +362,7 @@ internal sealed class NodeServer : IAsyncDisposable
                     listen.Use(next => connection => port.RunAsync(next, connection));
                 }
 
+                listen.Use(next => connection => SpareConnections.RunAsync(next, connection));
                 listen.Use(next => connection => GracefulClose.RunAsync(next, connection));
             };
     }

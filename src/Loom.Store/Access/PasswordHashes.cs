@@ -17,7 +17,7 @@ internal sealed class PasswordHashes(int cost)
     /// <summary>The max length of a password. bcrypt would silently ignore any further bytes.</summary>
     public const int MaxPasswordBytes = 72;
 
-    private const int MaxWaiting = 256;
+    private const int MaxWaiting = 1024;
 
     // New passwords queue under their own origin, which no address can equal.
     private const string NewPasswords = "new";

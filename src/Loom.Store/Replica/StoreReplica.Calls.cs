@@ -478,6 +478,9 @@ internal sealed partial class StoreReplica
         {
             using IDisposable? permit = await AwaitBudgetAsync(command, isLarge, cancellationToken)
                 .ConfigureAwait(false);
+            using IDisposable? room = SpaceCost.Of(command) is > PayloadBytes.SmallBytes and long cost
+                ? await payloadBytes.EnterAsync(command.Caller?.User, cost, cancellationToken).ConfigureAwait(false)
+                : null;
             response = await Send(command, write, history, isLarge, out bytes, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftException exception)

@@ -34,6 +34,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private readonly FeatureGate features;
     private readonly LargeWrites largeWrites;
     private readonly FirstTries firstTries;
+    private readonly PayloadBytes payloadBytes;
     private readonly BoundedReads bounded;
     private readonly WatchDispatcher watches;
     private readonly StoreMetrics? metrics;
@@ -68,6 +69,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         features = new FeatureGate(node, ConfirmAsync);
         largeWrites = new LargeWrites(options.RequestTimeout);
         firstTries = new FirstTries(options.RequestTimeout);
+        payloadBytes = new PayloadBytes(options.RequestTimeout);
         Machine = machine;
         Options = options;
         Reads = new LocalReads(machine);

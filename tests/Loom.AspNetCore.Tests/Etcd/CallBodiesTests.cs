@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
@@ -8,45 +7,18 @@ using Microsoft.AspNetCore.Http;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
-/// <summary>Goal: a call leaves nothing behind, however it ends.</summary>
+/// <summary>Goal: no request reaches its method unmeasured.</summary>
 [TestFixture]
 internal sealed class CallBodiesTests
 {
     private const string Path = "/etcdserverpb.KV/Put";
-
-    private readonly MemoryBudget budget = new(64 << 20);
-
-    // gRPC refuses such a request and never completes the reader. A client without a password could otherwise take all
-    // of the room for good.
-    [Test]
-    public async Task A_request_that_ends_in_its_middle_gives_its_room_back()
-    {
-        HttpContext call = Call(sent: 300_000, announced: 1_000_000);
-        await Assert.ThrowsAsync<RpcException>(() =>
-            Bodies()
-                .RunAsync(call, async context =>
-                {
-                    PipeReader requests = context.Request.BodyReader;
-                    ReadResult read;
-                    do
-                    {
-                        read = await requests.ReadAsync();
-                        requests.AdvanceTo(read.Buffer.Start, read.Buffer.End);
-                    } while (!read.IsCompleted);
-
-                    Assert.That(budget.Taken, Is.Positive);
-                    throw new RpcException(new Status(StatusCode.Internal, "Incomplete message."));
-                })
-        );
-        Assert.That(budget.Taken, Is.Zero);
-    }
 
     [Test]
     public async Task A_request_is_measured_under_each_spelling_that_routing_accepts(
         [Values(Path, "/etcdserverpb.kv/put", Path + "/")] string path
     )
     {
-        HttpContext call = Call(sent: 0, announced: 0);
+        DefaultHttpContext call = new();
         call.Request.Path = path;
         PipeReader? reader = null;
         await Bodies()
@@ -58,7 +30,7 @@ internal sealed class CallBodiesTests
         Assert.That(reader, Is.TypeOf<MeasuredRequests>());
     }
 
-    private CallBodies Bodies()
+    private static CallBodies Bodies()
     {
         Method<PutRequest, PutResponse> put = new(
             MethodType.Unary,
@@ -67,21 +39,11 @@ internal sealed class CallBodiesTests
             Marshallers.Create<PutRequest>(_ => [], _ => new()),
             Marshallers.Create<PutResponse>(_ => [], _ => new())
         );
-        CallBodies bodies = new(new RequestBudget(1_000_000, 1000, budget), new EtcdLimits());
+        CallBodies bodies = new(new RequestBudget(1_000_000, 1000, new MemoryBudget(64 << 20)), new EtcdLimits());
         bodies.Bind(
             [new Endpoint(null, new EndpointMetadataCollection(new GrpcMethodMetadata(typeof(KvService), put)), Path)],
             [KV.Descriptor]
         );
         return bodies;
-    }
-
-    private static DefaultHttpContext Call(int sent, int announced)
-    {
-        byte[] frame = new byte[5 + sent];
-        BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), announced);
-        DefaultHttpContext call = new();
-        call.Request.Path = Path;
-        call.Request.Body = new MemoryStream(frame);
-        return call;
     }
 }

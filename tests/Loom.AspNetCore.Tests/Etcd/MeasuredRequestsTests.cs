@@ -4,12 +4,13 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Etcd;
+using Loom.TestSupport;
 using Compare = Loom.Client.Protos.Etcd.Compare;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
 /// <summary>
-/// Goal: all requests that are being read have a bound in bytes together, and small ones never wait for it.
+/// Goal: a request is measured before it is parsed, and a large one must keep arriving.
 /// </summary>
 [TestFixture]
 internal sealed class MeasuredRequestsTests
@@ -18,39 +19,13 @@ internal sealed class MeasuredRequestsTests
 
     private static readonly MessageShape Shape = MessageShape.Of(PutRequest.Descriptor);
 
-    private readonly MemoryBudget bytes = new(3 * Large / 2);
-    private readonly Pipe pipe = new(new PipeOptions(pauseWriterThreshold: 0));
-
     [Test]
-    public async Task A_large_request_takes_room_until_it_is_read()
-    {
-        MeasuredRequests first = Requests(pipe),
-            second = Requests(new Pipe(new PipeOptions(pauseWriterThreshold: 0)), out Pipe other);
-        await pipe.Writer.WriteAsync(Frame(Large));
-        ReadResult read = await first.ReadAsync();
-        Assert.That(bytes.Taken, Is.GreaterThan(Large));
-
-        await other.Writer.WriteAsync(Frame(Large));
-        RpcException refused = (await Assert.ThrowsAsync<RpcException>(async () => await second.ReadAsync()))!;
-        Assert.That(
-            (refused.StatusCode, refused.Status.Detail),
-            Is.EqualTo((StatusCode.ResourceExhausted, "etcdserver: too many requests"))
-        );
-        MeasuredRequests third = Requests(new Pipe(), out Pipe small);
-        await small.Writer.WriteAsync(Frame(500));
-        Assert.That((await third.ReadAsync()).Buffer.Length, Is.GreaterThan(500));
-
-        first.AdvanceTo(read.Buffer.End);
-        Assert.That(bytes.Taken, Is.Zero);
-    }
-
-    [Test]
-    public void The_slow_requests_of_one_connection_leave_room_for_those_of_another()
+    public void The_slow_JSON_requests_of_one_connection_leave_room_for_those_of_another()
     {
         RequestBudget budget = RequestBudget.For(new EtcdLimits());
         bool TryHold(string connection)
         {
-            long held = 0;
+            MemoryBudget.Lease? held = null;
             return budget
                 .Of(new Microsoft.AspNetCore.Http.DefaultHttpContext { Connection = { Id = connection } })
                 .TryGrow(ref held, Large, 1);
@@ -64,7 +39,8 @@ internal sealed class MeasuredRequestsTests
     [Test]
     public async Task A_byte_now_and_then_holds_no_room()
     {
-        MeasuredRequests requests = Requests(pipe);
+        Pipe pipe = new(new PipeOptions(pauseWriterThreshold: 0));
+        MeasuredRequests requests = Requests(pipe, TimeSpan.FromMilliseconds(200));
         byte[] frame = Frame(Large);
         await pipe.Writer.WriteAsync(frame.AsMemory(0, Large / 2));
         Task reading = Task.Run(async () =>
@@ -85,7 +61,27 @@ internal sealed class MeasuredRequestsTests
             (await Assert.ThrowsAsync<RpcException>(() => reading))!.StatusCode,
             Is.EqualTo(StatusCode.DeadlineExceeded)
         );
-        Assert.That(bytes.Taken, Is.Zero);
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_request_that_keeps_arriving_may_take_longer_than_the_timeout()
+    {
+        // Each step is in the pipe before it is read, so only a timeout that has run out already could fail the read.
+        Pipe pipe = new(new PipeOptions(pauseWriterThreshold: 0));
+        MeasuredRequests requests = Requests(pipe, TimeSpan.FromSeconds(2));
+        byte[] frame = Frame(Large);
+        long arrived = 0;
+        foreach (byte[] step in frame.Chunk(RequestBudget.FreeBytes))
+        {
+            await Task.Delay(150);
+            await pipe.Writer.WriteAsync(step);
+            ReadResult read = await requests.ReadAsync();
+            arrived = read.Buffer.Length;
+            requests.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+        }
+
+        Assert.That(arrived, Is.EqualTo(frame.Length));
     }
 
     /// <summary>Fields within fields are counted, those of a value are none, and damaged bytes end the count.</summary>
@@ -121,18 +117,8 @@ internal sealed class MeasuredRequestsTests
         Assert.That(shape.CountFields(new((byte[])[0x0A, 0x05, 0x0A]), 100), Is.EqualTo(1));
     }
 
-    private MeasuredRequests Requests(Pipe from) => Requests(from, out _);
-
-    private MeasuredRequests Requests(Pipe from, out Pipe same)
-    {
-        same = from;
-        return new MeasuredRequests(
-            from.Reader,
-            Shape,
-            new RequestBudget(Large, 1000, bytes),
-            TimeSpan.FromMilliseconds(200)
-        );
-    }
+    private static MeasuredRequests Requests(Pipe from, TimeSpan timeout) =>
+        new(from.Reader, Shape, new RequestBudget(Large, 1000, new MemoryBudget(Large)), timeout);
 
     private static byte[] Frame(int valueBytes)
     {

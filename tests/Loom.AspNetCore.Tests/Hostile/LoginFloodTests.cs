@@ -40,7 +40,7 @@ internal sealed class LoginFloodTests
         {
             Task<HttpStatusCode>[] flood =
             [
-                .. Enumerable.Range(0, Flood).Select(_ => LoginAsync(http, "wrong", leaving.Token)),
+                .. Enumerable.Range(0, Flood).Select(i => LoginAsync(http, $"guess {i}", leaving.Token)),
             ];
             await Task.Delay(one * 3);
             await leaving.CancelAsync();

@@ -39,6 +39,7 @@ public sealed partial class PromisesTests
 
     [TestCase("docs/contribute/promises.md")]
     [TestCase("docs/contribute/protocol.md")]
+    [TestCase("docs/contribute/limits.md")]
     public void Each_named_test_exists(string page)
     {
         IEnumerable<string> missing = TestName()
@@ -52,6 +53,14 @@ public sealed partial class PromisesTests
             )
             .Select(name => name.Value);
         Assert.That(missing, Is.Empty);
+    }
+
+    [Test]
+    public void Each_limit_has_a_test_of_its_attack_and_one_of_its_honest_load()
+    {
+        string[] rows = [.. Read("docs/contribute/limits.md").Split('\n').Where(line => line.StartsWith('|')).Skip(2)];
+        Assert.That(rows, Is.Not.Empty);
+        Assert.That(rows.Where(row => row.Split('|').Distinct().Count(TestName().IsMatch) != 2), Is.Empty);
     }
 
     /// <summary>A test may move to the full tier only while another one checks its promise before each change.</summary>

@@ -47,6 +47,34 @@ public sealed class KubernetesSetupTests
         Assert.That((await server.ReadAsync(ConfigMaps)).Items(), Has.Length.EqualTo(2));
     }
 
+    /// <summary>Helm keeps each release in a secret. The API server asks for all of them in one page to fill its cache.</summary>
+    [Test]
+    public async Task An_API_server_with_a_thousand_secrets_of_110_kB_starts_on_a_heap_of_768_MiB()
+    {
+        const string Secrets = "/api/v1/namespaces/default/secrets";
+        Programs.Require("kube-apiserver");
+        using ProcessCluster store = new(["east"]);
+        store["east"].Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{768 << 20:x}" };
+        await store.StartAsync();
+        string[] endpoints = [store["east"].ClientUrl];
+        using KubeApiServer server = await StartAsync(endpoints);
+        string release = Convert.ToBase64String(new byte[110_000]);
+        for (int i = 0; i < 1000; i++)
+        {
+            JsonObject secret = new()
+            {
+                ["metadata"] = new JsonObject { ["name"] = $"release-{i:D4}" },
+                ["data"] = new JsonObject { ["release"] = release },
+            };
+            await server.EnsureAsync(Secrets, secret);
+        }
+
+        await server.RestartAsync(endpoints);
+
+        // With resourceVersion=0 the cache responds, so it must have read behind each short page.
+        Assert.That((await server.ReadAsync(Secrets + "?resourceVersion=0")).Items(), Has.Length.EqualTo(1000));
+    }
+
     /// <summary>This machine is no node of Kubernetes, so other checks fail. kubeadm lists all that do, by their names.</summary>
     private static string Preflight(ProcessCluster store, params string[] members)
     {

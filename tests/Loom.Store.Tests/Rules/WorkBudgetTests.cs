@@ -128,6 +128,43 @@ internal sealed class WorkBudgetTests
     }
 
     [Test]
+    public async Task A_user_s_large_value_waits_for_only_one_of_another_user_s_flood()
+    {
+        Replica.PayloadBytes payloads = new(Wait.Timeout);
+        const long All = Replica.PayloadBytes.MaxBytes;
+        Task<IDisposable>[] flood =
+        [
+            .. Enumerable.Range(0, 10).Select(_ => payloads.EnterAsync("eve", All, default).AsTask()),
+        ];
+        Task<IDisposable> other = payloads.EnterAsync("ann", 5000, default).AsTask();
+
+        (await flood[0]).Dispose();
+        await flood[1];
+        Assert.That(other.IsCompleted, Is.False);
+        (await flood[1]).Dispose();
+
+        await other.WaitAsync(Wait.Timeout);
+        Assert.That(flood[2].IsCompleted, Is.False);
+        (await other).Dispose();
+        foreach (Task<IDisposable> write in flood[2..])
+        {
+            (await write).Dispose();
+        }
+    }
+
+    [Test]
+    public async Task A_large_value_that_finds_no_room_in_time_is_not_applied()
+    {
+        Replica.PayloadBytes payloads = new(TimeSpan.FromMilliseconds(20));
+        using IDisposable all = await payloads.EnterAsync(null, 2 * Replica.PayloadBytes.MaxBytes, default);
+
+        await Assert.ThatAsync(
+            async () => await payloads.EnterAsync(null, 5000, default),
+            ErrorCode.IsThrown(LoomErrorCode.Overloaded)
+        );
+    }
+
+    [Test]
     public async Task A_replica_proposes_only_a_part_of_a_user_s_flood_and_the_rest_afterwards()
     {
         await using LoomStore store = ImmediateNode.OpenStore(

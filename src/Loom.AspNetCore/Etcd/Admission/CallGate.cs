@@ -11,10 +11,14 @@ namespace Loom.AspNetCore.Etcd.Admission;
 /// The middleware that every request to the client port passes first. It identifies the caller from the headers, before
 /// the body is read, and gives the call a <see cref="CallTicket"/> of that caller's account.
 /// </summary>
-/// <remarks>While users are enabled, a caller without a valid login is a <i>stranger</i>. Strangers must be served,
-/// because logins, probes and etcd's renewals need no token. But they have a pool of their own, and may send only small
-/// requests. The gate grants no right: the store still authorizes each call.</remarks>
-internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits limits, ILoggerFactory logs)
+/// <remarks>
+/// <para>While users are enabled, a caller without a valid login is a <i>stranger</i>. Strangers must be served, because
+/// logins and etcd's renewals need no token. But they have a pool of their own, and may send only small requests. The
+/// gate grants no right: the store still authorizes each call.</para>
+/// <para>Probes have a third pool. A load balancer sends them from the address of all its clients' calls, and would take
+/// a busy member out if those calls made them fail.</para>
+/// </remarks>
+internal sealed class CallGate(Lazy<Callers> callers, CallBodies bodies, EtcdLimits limits, ILoggerFactory logs)
 {
     /// <summary>The memory that each open call is charged for the server's objects and first buffers.</summary>
     public const int CallBytes = 16 << 10;
@@ -27,18 +31,27 @@ internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits li
     // Strangers get this part of the memory for calls, in addition to it.
     private const int PartForStrangers = 4;
 
+    // About 500 probes may be under way. Beyond that, the oldest one of the address with the most ends.
+    private const int ProbeBytes = 8 << 20;
+
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(1);
 
     private readonly CallPool known = new(limits.CallMemoryBytes, evicts: false);
     private readonly CallPool strangers = new(limits.CallMemoryBytes / PartForStrangers, evicts: true);
+    private readonly CallPool probes = new(ProbeBytes, evicts: true);
     private readonly AccountLines lines = new();
     private readonly ILogger log = logs.CreateLogger("Loom.Server.Port");
 
     public Task RunAsync(HttpContext context, RequestDelegate next)
     {
+        if (Probes.Includes(context.Request))
+        {
+            return ServeAsync(context, TicketWithoutLogin(probes, context, LoomErrorCode.AuthenticationRequired), next);
+        }
+
         IHeaderDictionary headers = context.Request.Headers;
         string? token = Callers.TokenOf(headers);
-        ILoomReplica caller = callers.Identify(context, token);
+        ILoomReplica caller = callers.Value.Identify(context, token);
         if (caller.FindUser() is { } user)
         {
             CallTicket ticket = TicketOf(user.Name, context);
@@ -49,8 +62,12 @@ internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits li
         token = GatewayContext.MetadataTokenOf(headers) ?? token;
         return token is null
             ? ServeAsync(context, StrangerTicket(context, LoomErrorCode.AuthenticationRequired), next)
-            : ServeUnknownTokenAsync(context, callers.Identify(context, token), next);
+            : ServeUnknownTokenAsync(context, callers.Value.Identify(context, token), next);
     }
+
+    /// <summary>Admits a call as that of a stranger, for as long as the store is not open and no caller is known.</summary>
+    public Task RunBeforeOpenAsync(HttpContext context, RequestDelegate next) =>
+        ServeAsync(context, StrangerTicket(context, LoomErrorCode.NotInitialized), next);
 
     /// <summary>Responds with an error in the protocol of the request, whose body stays unread.</summary>
     public static Task RefuseAsync(HttpContext context, RpcException refusal)
@@ -101,7 +118,10 @@ internal sealed class CallGate(Callers callers, CallBodies bodies, EtcdLimits li
         );
 
     private CallTicket StrangerTicket(HttpContext context, LoomErrorCode fault) =>
-        new(strangers, Account.OfAddress(context.Connection.RemoteIpAddress), context) { LoginFault = fault };
+        TicketWithoutLogin(strangers, context, fault);
+
+    private static CallTicket TicketWithoutLogin(CallPool pool, HttpContext context, LoomErrorCode fault) =>
+        new(pool, Account.OfAddress(context.Connection.RemoteIpAddress), context) { LoginFault = fault };
 
     /// <summary>
     /// Catches up before it takes a caller for a stranger, because another member may just have issued the token.

@@ -6,16 +6,17 @@ namespace Loom.AspNetCore.Etcd.Admission;
 /// <remarks>
 /// <para>An account may hold three times as much as is still free. Alone it gets three quarters of the pool, and two
 /// accounts get three sevenths each. A fixed share would be too small for the one user of a Kubernetes cluster, or too
-/// large for a flood. For a large request it may hold only as much as is free, which leaves room for its small
-/// ones.</para>
+/// large for a flood. For a large request it may hold only twice as much as is free, which leaves room for its
+/// small ones.</para>
 /// <para>The pool of callers without a login ends the oldest call of the largest account instead of refusing a new one.
-/// Behind a load balancer all have one address, and a flood must not keep logins and probes out.</para>
+/// Behind a load balancer all have one address, and a flood must not keep logins out.</para>
 /// </remarks>
 /// <param name="bytes">The memory for all calls together.</param>
 /// <param name="evicts">Whether old calls make way for new ones.</param>
 internal sealed class CallPool(long bytes, bool evicts)
 {
     private const int ShareOfFree = 3;
+    private const int LargeShareOfFree = 2;
 
     // A call with the largest headers and a small request stays below this.
     private const int SmallCallBytes = 192 << 10;
@@ -86,12 +87,18 @@ internal sealed class CallPool(long bytes, bool evicts)
         }
     }
 
-    /// <summary>Exempts a call from eviction. Something else must bound the number of such calls.</summary>
+    /// <summary>
+    /// Exempts a call from eviction, unless it is so large that a thousand like it could fill the pool. Something else
+    /// must bound the number of such calls.
+    /// </summary>
     public void Keep(CallTicket ticket)
     {
         lock (gate)
         {
-            ticket.Place?.List?.Remove(ticket.Place);
+            if (ticket.Bytes <= 2 * CallGate.CallBytes)
+            {
+                ticket.Place?.List?.Remove(ticket.Place);
+            }
         }
     }
 
@@ -107,7 +114,7 @@ internal sealed class CallPool(long bytes, bool evicts)
     private bool Fits(long own, long more, bool isSmall)
     {
         long free = bytes - total - more;
-        return evicts ? free >= 0 : own + more <= (isSmall ? ShareOfFree * free : free);
+        return evicts ? free >= 0 : own + more <= (isSmall ? ShareOfFree : LargeShareOfFree) * free;
     }
 
     /// <summary>

@@ -6,18 +6,23 @@ namespace Loom.AspNetCore.Etcd.Admission;
 /// Slows the guessing of passwords. An address has four places for the logins of one user name, and a wrong password
 /// keeps its place for two more seconds. So it can try two wrong passwords a second, however many it sends at once.
 /// </summary>
-/// <remarks>A limit for the name alone would let any caller lock a user out. A limit for the address alone would let
-/// one program with an old password stop all others behind the same load balancer.</remarks>
+/// <remarks>
+/// <para>A limit for the name alone would let any caller lock a user out. A limit for the address alone would let one
+/// program with an old password stop all others behind the same load balancer.</para>
+/// <para>A password that was already found wrong is no guess, and takes no place (<see cref="WrongPasswords"/>).</para>
+/// </remarks>
 internal sealed class LoginPace(TimeProvider time) : IDisposable
 {
     public const int Places = 4;
-    public const int MaxWaiting = 256;
+    public const int MaxWaiting = 1024;
 
     // Names are grouped by their hash, so that invented names cannot create limiters without end.
     private const int NameGroups = 4096;
 
     public static readonly TimeSpan Penalty = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
+
+    // A password takes about 70 ms of a core, so a full queue of right ones needs more than a minute.
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(2);
 
     // It is lazy, because it runs a timer, and many members never see a login.
     private readonly Lazy<PartitionedRateLimiter<LoginRequest>> limiter = new(() =>

@@ -24,12 +24,28 @@ internal sealed class JsonBodyException(Grpc.Core.StatusCode code, string messag
 /// <remarks>A value has a max size, a max number of nested values (<see cref="RequestBudget"/>), and a timeout. The
 /// timeout starts with the value's first byte, or for the first value when it is first awaited. Between values a client
 /// may take as long as it likes, as on a gRPC stream.</remarks>
-internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan timeout)
+/// <param name="body">The body.</param>
+/// <param name="budget">The limits of the call.</param>
+/// <param name="timeout">How long a value may take to arrive, and how long the body waits for memory before.</param>
+/// <param name="length">The length for which to wait for memory before the first read, or 0.</param>
+internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan timeout, long length = 0)
 {
     private JsonScanner scanner = new();
     private ArrayBufferWriter<byte> value = new();
     private bool isFirst = true;
-    private long held;
+    private MemoryBudget.Lease? held;
+
+    /// <summary>
+    /// Returns the body of a request. Over HTTP/2 it never waits for memory, because its unread bytes would fill the
+    /// window of its connection, and stop the very requests that it waits for.
+    /// </summary>
+    public static JsonBody Of(HttpContext call, RequestBudget budget, TimeSpan timeout) =>
+        new(
+            call.Request.BodyReader,
+            budget.Of(call),
+            timeout,
+            HttpProtocol.IsHttp2(call.Request.Protocol) ? 0 : call.Request.ContentLength ?? 0
+        );
 
     /// <summary>
     /// Returns the bytes of the next JSON value in the request's body, or null if the body has ended. They are valid
@@ -41,6 +57,11 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
     {
         Release();
         scanner = new JsonScanner();
+        if (isFirst && length > RequestBudget.FreeBytes)
+        {
+            held = await ReserveAsync(cancellationToken);
+        }
+
         using CancellationTokenSource slow = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         bool isArmed = false;
         while (true)
@@ -83,14 +104,32 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
     /// </summary>
     public void Release()
     {
-        if (held > 0)
+        if (held is not null)
         {
             // Drop the buffer too, because the body may belong to a stream that stays open for days.
             value = new ArrayBufferWriter<byte>();
-            budget.Give(ref held);
+            held.Dispose();
+            held = null;
         }
 
         value.ResetWrittenCount();
+    }
+
+    private async ValueTask<MemoryBudget.Lease?> ReserveAsync(CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        late.CancelAfter(timeout);
+        try
+        {
+            return await budget.ReserveAsync(length, late.Token);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new JsonBodyException(Grpc.Core.StatusCode.ResourceExhausted, EtcdError.TooManyRequests)
+            {
+                IsBusy = true,
+            };
+        }
     }
 
     private async ValueTask<ReadResult> ReadMoreAsync(CancellationToken slow, CancellationToken cancellationToken)

@@ -84,10 +84,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
 
     private async Task CallAsync(HttpContext context, MethodDescriptor method)
     {
-        using GatewayRequests requests = new(
-            new JsonBody(context.Request.BodyReader, budget.Of(context), limits.BodyTimeout),
-            method
-        );
+        using GatewayRequests requests = new(JsonBody.Of(context, budget, limits.BodyTimeout), method);
         bool isAny;
         Endpoint? endpoint;
         try

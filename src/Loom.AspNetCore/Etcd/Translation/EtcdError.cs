@@ -132,10 +132,10 @@ internal static class EtcdError
             or LoomErrorCode.MemberFailed
             or LoomErrorCode.NotInitialized
             or LoomErrorCode.WatchLost => (StatusCode.Unavailable, "etcdserver: server stopped"),
-            LoomErrorCode.Overloaded or LoomErrorCode.TooManyLeases or LoomErrorCode.ResponseTooLarge => (
-                StatusCode.ResourceExhausted,
-                TooManyRequests
-            ),
+            LoomErrorCode.Overloaded or LoomErrorCode.TooManyLeases => (StatusCode.ResourceExhausted, TooManyRequests),
+
+            // gRPC itself has this status for a message that is too large.
+            LoomErrorCode.ResponseTooLarge => (StatusCode.ResourceExhausted, ""),
             LoomErrorCode.NotLeader => (StatusCode.FailedPrecondition, "etcdserver: not leader"),
             LoomErrorCode.InvalidMember => (StatusCode.FailedPrecondition, "etcdserver: bad leader transferee"),
             LoomErrorCode.MembershipRefused or LoomErrorCode.FeatureNotSupported => (StatusCode.FailedPrecondition, ""),

@@ -122,6 +122,60 @@ internal sealed class CallGateTests
         await Wait.UntilAsync(() => PutAsync(node, ann), status => status == StatusCode.OK);
     }
 
+    /// <summary>Without users, all calls of a load balancer's clients are charged to the address of its probes.</summary>
+    [Test]
+    public async Task Probes_and_metrics_pass_when_the_streams_of_their_address_hold_its_whole_share()
+    {
+        await using TestNode node = await TestNode.StartAsync(settings =>
+            settings with
+            {
+                Limits = new EtcdLimits { CallMemoryBytes = SmallPool },
+            }
+        );
+        using RawHttp2 raw = await RawHttp2.ConnectAsync(node.Endpoint);
+        await Wait.UntilAsync(
+            async () =>
+            {
+                for (int i = 0; i < 8; i++)
+                {
+                    await raw.OpenCallAsync("/etcdserverpb.Watch/Watch");
+                }
+
+                await raw.SettleAsync();
+                return await PutAsync(node, []);
+            },
+            status => status == StatusCode.ResourceExhausted
+        );
+
+        using HttpClient http = new();
+        foreach (string path in (string[])["livez", "readyz", "health", "lb/write", "lb/read", "metrics", "version"])
+        {
+            using HttpResponseMessage response = await http.GetAsync(new Uri($"http://{node.Endpoint}/{path}"));
+            Assert.That(response.StatusCode, Is.EqualTo(HttpStatusCode.OK), path);
+        }
+
+        await new Loom.Client.Protos.Health.HealthClient(node.Channel).CheckAsync(new());
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task Unfinished_probes_make_way_for_a_new_one()
+    {
+        const string Check = "/grpc.health.v1.Health/Check";
+        await using TestNode node = await StartAsync(32 * SmallPool);
+        using RawHttp2 oldest = await RawHttp2.ConnectAsync(node.Endpoint);
+        using RawHttp2 flood = await RawHttp2.ConnectAsync(node.Endpoint);
+        int first = await oldest.LeaveUnfinishedAsync(Check, 10);
+        await oldest.SettleAsync();
+        for (int i = 0; i < 600; i++)
+        {
+            await flood.LeaveUnfinishedAsync(Check, 10);
+        }
+
+        Assert.That(await oldest.EndOfAsync(first), Does.StartWith("reset"));
+        await new Loom.Client.Protos.Health.HealthClient(node.Channel).CheckAsync(new());
+    }
+
     [Test]
     public async Task Watches_use_up_only_the_share_of_their_user_and_give_it_back()
     {
@@ -166,23 +220,38 @@ internal sealed class CallGateTests
         Assert.That(await PutAsync(node, await LogInAsync(node, "root")), Is.EqualTo(StatusCode.OK));
     }
 
-    [Test]
-    [Category(Tier.Slow)]
-    public async Task A_burst_of_requests_on_a_stream_gets_all_its_responses_in_order()
+    /// <summary>The larger pool is that of a heap of 768 MiB.</summary>
+    [TestCase(10_000, 32, Category = Tier.Slow)]
+    [TestCase(150_000, 192, Category = Tier.Full)]
+    public async Task A_burst_of_requests_on_a_stream_gets_all_its_responses_in_order(int watches, int poolMiB)
     {
-        const int Watches = 10_000;
-        await using TestNode node = await StartAsync(32 * SmallPool);
+        const int Burst = 10_000;
+        await using TestNode node = await StartAsync(poolMiB << 20);
         using WatchCall stream = new Wire.Watch.WatchClient(node.Channel).Watch(await LogInAsync(node, "ann"));
-        for (int i = 0; i < Watches; i++)
+        for (int done = 0; done < watches; done += Burst)
         {
-            await stream.RequestStream.WriteAsync(Create);
-        }
+            for (int i = 0; i < Burst; i++)
+            {
+                await stream.RequestStream.WriteAsync(Create);
+            }
 
-        for (int i = 0; i < Watches; i++)
-        {
-            await stream.ResponseStream.MoveNext().WaitAsync(Wait.Timeout);
-            Assert.That(stream.ResponseStream.Current.WatchId, Is.EqualTo(i));
+            for (int i = 0; i < Burst; i++)
+            {
+                await stream.ResponseStream.MoveNext().WaitAsync(Wait.Timeout);
+                Wire.WatchResponse created = stream.ResponseStream.Current;
+                Assert.That((created.WatchId, created.Canceled), Is.EqualTo(((long)done + i, false)));
+            }
         }
+    }
+
+    [Test]
+    public async Task The_longest_name_and_password_fit_into_a_request_without_a_login()
+    {
+        await using TestNode node = await StartAsync(SmallPool);
+        Wire.AuthenticateRequest login = new() { Name = new string('n', 256), Password = new string('p', 72) };
+        await node.Store.Auth.AddUserAsync(login.Name, login.Password);
+
+        Assert.That((await new Wire.Auth.AuthClient(node.Channel).AuthenticateAsync(login)).Token, Is.Not.Empty);
     }
 
     [Test]

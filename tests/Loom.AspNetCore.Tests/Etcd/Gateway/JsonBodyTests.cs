@@ -3,6 +3,7 @@ using System.Text;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
+using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd.Gateway;
 
@@ -185,7 +186,7 @@ internal sealed class JsonBodyTests
     [Test]
     public async Task All_large_values_at_a_time_have_a_bound_and_small_ones_always_pass()
     {
-        RequestBudget budget = new(1 << 20, 1, new MemoryBudget(4 * ((1 << 20) + MemoryBudget.FreeBytes)));
+        RequestBudget budget = new(1 << 20, 1, new MemoryBudget(4 * ((1 << 20) + RequestBudget.FreeBytes)));
         byte[] large = Encoding.UTF8.GetBytes("\"" + new string('x', (1 << 20) - 2) + "\"");
         List<JsonBody> held = new();
         for (int i = 0; i < 4; i++)
@@ -217,6 +218,30 @@ internal sealed class JsonBodyTests
             Is.Not.Null,
             "when there is room again"
         );
+    }
+
+    [Test]
+    public async Task A_body_of_a_known_length_waits_for_memory_within_its_timeout()
+    {
+        byte[] large = Encoding.UTF8.GetBytes("\"" + new string('x', 1_000_000) + "\"");
+        MemoryBudget memory = new(3 << 19);
+        JsonBody Body(TimeSpan timeout) =>
+            new(PipeReader.Create(new MemoryStream(large)), new(1 << 20, 1, memory), timeout, large.Length);
+        JsonBody first = Body(Wait.Timeout);
+        await first.ReadAsync(CancellationToken.None);
+
+        JsonBody second = Body(Wait.Timeout);
+        Task<ReadOnlyMemory<byte>?> waiting = second.ReadAsync(CancellationToken.None).AsTask();
+        await Assert.ThatAsync(
+            async () => await Body(TimeSpan.FromMilliseconds(20)).ReadAsync(CancellationToken.None),
+            Throws.TypeOf<JsonBodyException>().With.Message.Contains("too many requests")
+        );
+        Assert.That(waiting.IsCompleted, Is.False);
+
+        first.Release();
+        Assert.That((await waiting)!.Value.Length, Is.EqualTo(large.Length));
+        second.Release();
+        Assert.That(memory.Taken, Is.Zero);
     }
 
     private static JsonBody BodyOf(RequestBudget budget, byte[] bytes) =>
