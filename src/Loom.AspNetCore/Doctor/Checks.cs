@@ -361,6 +361,13 @@ internal static class Checks
         "Let the cluster compact by itself: loom config set history 1h. To drop history now, run: loom compact --all."
     );
 
+    public static readonly Check HistoryCutByMember = Add(
+        "history-cut-by-member",
+        "One small member limits the history of all",
+        "All members keep the same history, so the member with the least memory decides how far back a revert, a watch or a subscription reaches. It is a note if a member has at most half the memory of another. It is a warning if it has dropped history in the last day, while another member had room for twice as much.",
+        "Give that member more memory, or raise its DOTNET_GCHeapHardLimit. If the shorter history is enough, make it the rule: loom config set history DURATION."
+    );
+
     public static readonly Check MemoryLow = Add(
         "memory-low",
         "A member has little memory",
@@ -464,6 +471,13 @@ internal static class Checks
         "The cluster does not survive the loss of a datacenter",
         "Without the voters of one datacenter, the others have no quorum. It is a note when all members stand in one datacenter.",
         "Spread the voters over three datacenters. docs/operate/start-a-cluster.md compares the usual layouts."
+    );
+
+    public static readonly Check WritesInOneDatacenter = Add(
+        "writes-in-one-datacenter",
+        "The loss of a datacenter would lose writes",
+        "The voters of one datacenter are a quorum by themselves. They acknowledge a write before another datacenter has it, and go on alone when their link is cut.",
+        "Have one voter in each datacenter, and a small one at a third site: docs/operate/two-datacenters.md. Or let each write wait for two datacenters: loom config set placement-goal two-datacenters. With only two, the loss of either one then stops all writes."
     );
 
     public static readonly Check IndexNotBuilt = Add(

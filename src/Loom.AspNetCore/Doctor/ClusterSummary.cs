@@ -33,6 +33,11 @@ internal sealed record ClusterSummary(string Headline, IReadOnlyList<Finding> Fi
     /// <summary>Sums up the <paramref name="facts"/> of the members that <paramref name="viewer"/> lists.</summary>
     public static ClusterSummary Of(MemberReport viewer, ClusterReport facts)
     {
+        if (viewer.HeardClusterId != 0)
+        {
+            return new($"{viewer.Name} has no data. Its cluster exists, and {viewer.Name} has not joined it.", []);
+        }
+
         if (viewer.ClusterId == 0 || facts.Members.Count == 0)
         {
             return new("The cluster has not formed yet.", []);

@@ -50,6 +50,7 @@ internal static class Diagnosis
             .. IndexRules.Of(facts),
             .. facts.Updates.Select(UpdateRules.Of),
             .. cluster.Examined.SelectMany(LimitRules.Of),
+            .. LimitRules.OfHistory(cluster),
             .. cluster.Examined.SelectMany(SecurityRules.Of),
             .. facts.Queues.SelectMany(QueueRules.Of),
             .. IdentityRules.IsPaused(cluster) ? [] : facts.Subscriptions.SelectMany(SubscriptionRules.Of),

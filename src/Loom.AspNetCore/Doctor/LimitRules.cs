@@ -14,6 +14,33 @@ internal static class LimitRules
     /// </summary>
     private const long OtherMemoryBytes = 128L << 20;
 
+    /// <summary>Finds the members whose memory cuts, or would cut, the history that the others have room for.</summary>
+    public static IEnumerable<Finding> OfHistory(ClusterView cluster)
+    {
+        foreach (Examined one in cluster.Examined)
+        {
+            Examined roomiest = cluster.Examined.MaxBy(other => other.Facts.SpareVersions)!;
+            Examined largest = cluster.Examined.MaxBy(MemoryOf)!;
+            if (one.Facts.CutsHistory && 2 * one.Facts.SpareVersions < roomiest.Facts.SpareVersions)
+            {
+                string since = one.Facts.HistorySince is { } date ? $" It reaches back to {Words.Date(date)}." : "";
+                yield return Checks.HistoryCutByMember.Warning(
+                    $"{one.Name} has cut the history of all members, because its memory has room for {Words.Count(one.Facts.SpareVersions, "old version")}. {roomiest.Name} has room for {roomiest.Facts.SpareVersions}.{since}",
+                    one.Name
+                );
+            }
+            else if (MemoryOf(one) > 0 && 2 * MemoryOf(one) <= MemoryOf(largest))
+            {
+                yield return Checks.HistoryCutByMember.Note(
+                    $"{one.Name} may use {Words.Size(MemoryOf(one))} of memory, and {largest.Name} {Words.Size(MemoryOf(largest))}. When {one.Name} has no room for more history, it compacts for all.",
+                    one.Name
+                );
+            }
+        }
+
+        static long MemoryOf(Examined one) => one.Root.Process.MemoryLimitBytes;
+    }
+
     public static IEnumerable<Finding> Of(Examined one)
     {
         ProcessReport process = one.Root.Process;

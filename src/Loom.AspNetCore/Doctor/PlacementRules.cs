@@ -1,5 +1,6 @@
 using Loom.AspNetCore.Admin;
 using Loom.Raft;
+using Loom.Raft.Topology;
 
 namespace Loom.AspNetCore.Doctor;
 
@@ -12,7 +13,7 @@ internal static class PlacementRules
     public static IEnumerable<Finding> Of(ClusterView cluster)
     {
         string[] places = [.. cluster.Members.Select(member => member.Datacenter).Distinct(StringComparer.Ordinal)];
-        return [.. Losses(cluster, places), .. Preferred(cluster, places)];
+        return [.. Losses(cluster, places), .. LostWrites(cluster, places), .. Preferred(cluster, places)];
     }
 
     private static IEnumerable<Finding> Losses(ClusterView cluster, string[] places)
@@ -38,6 +39,24 @@ internal static class PlacementRules
                     ? Checks.DatacenterFatal.Note(seen, voters)
                     : Checks.DatacenterFatal.Warning(seen, voters);
             }
+        }
+    }
+
+    /// <summary>Finds the datacenter that acknowledges writes alone, although another one has members.</summary>
+    private static IEnumerable<Finding> LostWrites(ClusterView cluster, string[] places)
+    {
+        // A member that names no datacenter is in one of its own name.
+        bool namesDatacenters = cluster.Members.Any(member => member.Datacenter != member.Name);
+        if (places.Length > 1 && namesDatacenters && QuorumSpread.SoleDatacenter(cluster.Configuration) is { } place)
+        {
+            yield return Checks.WritesInOneDatacenter.Warning(
+                $"The voters of datacenter {place} acknowledge writes alone. Its loss would lose the writes that have not reached another datacenter.",
+                [
+                    .. cluster
+                        .Members.Where(one => one.Datacenter == place && ClusterView.IsVoter(one))
+                        .Select(one => one.Name),
+                ]
+            );
         }
     }
 

@@ -60,7 +60,7 @@ internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout
                 throw EtcdError.From(
                     new LoomException(
                         LoomErrorCode.NoQuorum,
-                        $"The cluster has not formed yet: {raft.Problem?.TrimEnd('.') ?? "the last members are being heard"}. Outcome of this write: not applied. Start the missing members, and try again.",
+                        $"{(raft.HeardClusterId == 0 ? "The cluster has not formed yet" : "This member has no data")}: {raft.Problem?.TrimEnd('.') ?? "the last members are being heard"}. Outcome of this write: not applied. Start the missing members, and try again.",
                         WriteOutcome.NotApplied
                     )
                 );

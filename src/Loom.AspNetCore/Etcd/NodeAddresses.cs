@@ -27,8 +27,12 @@ internal sealed class NodeAddresses
     /// </summary>
     public IReadOnlyList<string> Of(Member member, RaftNodeStatus raft) =>
         member.Id == raft.MemberId ? Client(Advertised.Count > 0 ? Advertised : member.ClientUrls)
-        : raft.Peers.FirstOrDefault(peer => peer.Id == member.Id) is { Connected: true } heard ? heard.ClientUrls
+        : raft.Peers.FirstOrDefault(peer => peer.Id == member.Id) is { } heard && IsCurrent(heard, raft)
+            ? heard.ClientUrls
         : member.ClientUrls;
+
+    /// <summary>An emptied member has no connections, and its list of members has no client URLs.</summary>
+    private static bool IsCurrent(PeerStatus peer, RaftNodeStatus raft) => peer.Connected || raft.HeardClusterId != 0;
 
     private IReadOnlyList<string> Client(IReadOnlyList<string> advertised)
     {

@@ -173,6 +173,18 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
+    /// <inheritdoc cref="RaftNodeStatus.HeardClusterId"/>
+    public ulong HeardClusterId
+    {
+        get
+        {
+            lock (gate)
+            {
+                return cluster.IsFormed ? 0 : formed.Own ?? 0;
+            }
+        }
+    }
+
     /// <summary>
     /// True if no member with data is in sight, so that only the application's check
     /// (<c>RaftNodeOptions.FormationCheck</c>) keeps this member from forming an empty cluster.
@@ -512,7 +524,9 @@ internal sealed class ClusterFormation : IPeerGate
     {
         lock (gate)
         {
-            return heard.Find(peer)?.ClientUrls ?? [];
+            IReadOnlyList<string>? ofFormed =
+                !cluster.IsFormed && formed.Own is { } id ? rejoin.ClientUrlsOf(id, cluster.Find(peer)?.Name) : null;
+            return ofFormed ?? heard.Find(peer)?.ClientUrls ?? [];
         }
     }
 

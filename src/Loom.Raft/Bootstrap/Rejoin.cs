@@ -70,6 +70,10 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
     public JoinDecision? DecisionFor(ulong cluster) =>
         Newest(cluster) is { } newest && Missing(newest) is null ? Decide(newest) : null;
 
+    /// <summary>Returns the client URLs that a member of this cluster has told, or null if it was not heard.</summary>
+    public IReadOnlyList<string>? ClientUrlsOf(ulong cluster, string? name) =>
+        heard.Values.FirstOrDefault(h => h.ClusterId == cluster && h.Name == name)?.ClientUrls;
+
     /// <summary>Returns a text for the operator that says what is still missing to join this cluster.</summary>
     public string WaitingFor(ulong cluster)
     {

@@ -37,8 +37,8 @@ internal sealed class FormationWait(RaftHost host, RaftNodeOptions options)
             {
                 throw new RaftException(
                     RaftErrorCode.NoQuorum,
-                    options.Seeds.Count > 0
-                        ? $"This observer has no state yet: {host.Problem?.TrimEnd('.')}."
+                    options.Seeds.Count > 0 ? $"This observer has no state yet: {host.Problem?.TrimEnd('.')}."
+                        : host.Status().HeardClusterId != 0 ? $"This member has no data: {host.Problem}."
                         : $"The cluster has not formed yet: {host.Problem ?? "the last members are being heard"}."
                 );
             }

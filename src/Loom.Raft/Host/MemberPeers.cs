@@ -120,6 +120,7 @@ internal sealed class MemberPeers
         {
             Peers = [.. configuration.Members.Where(m => m.Id != status.MemberId).Select(m => PeerOf(m.Id, status))],
             Problem = Formation.Problem,
+            HeardClusterId = Formation.HeardClusterId,
             Snapshot = snapshot,
         };
 

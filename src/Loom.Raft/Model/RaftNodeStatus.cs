@@ -156,6 +156,12 @@ public sealed record RaftNodeStatus
     internal string? OtherCluster { get; init; }
 
     /// <summary>
+    /// The id of the existing cluster that this member's empty directory belongs to, and has not joined yet. Otherwise
+    /// it is 0.
+    /// </summary>
+    internal ulong HeardClusterId { get; init; }
+
+    /// <summary>
     /// True while the leader, or an observer's source, is gone and is being replaced. Callers should wait, and see no
     /// error.
     /// </summary>

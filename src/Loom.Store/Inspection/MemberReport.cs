@@ -17,6 +17,9 @@ internal sealed record MemberReport
     /// <summary>The id of the cluster, or 0 if it has not formed.</summary>
     public ulong ClusterId { get; set; }
 
+    /// <summary>The id of the existing cluster that this member has no data of and has not joined yet, or 0.</summary>
+    public ulong HeardClusterId { get; set; }
+
     public ulong MemberId { get; set; }
 
     public string Name { get; set; } = "";
@@ -86,6 +89,9 @@ internal sealed record MemberReport
 
     /// <summary>How many old versions and tombstones the member's memory can keep beside the live keys.</summary>
     public long SpareVersions { get; set; }
+
+    /// <summary>Whether the member has compacted the cluster's history in the last day, because its own memory was short.</summary>
+    public bool CutsHistory { get; set; }
 
     /// <summary>The place of the archive, or null unless there is one that has a base and keeps up with the writes.</summary>
     public string? CurrentArchive { get; set; }

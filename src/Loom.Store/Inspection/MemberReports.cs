@@ -22,6 +22,7 @@ internal static class MemberReports
         return new MemberReport
         {
             ClusterId = raft.ClusterId,
+            HeardClusterId = raft.HeardClusterId,
             MemberId = raft.MemberId.Value,
             Name = cluster.Find(raft.MemberId)?.Name ?? "",
             Version = NodeVersion.Text,
@@ -45,6 +46,7 @@ internal static class MemberReports
             SizeInUseBytes = status.SizeInUseBytes,
             HistoryBytes = status.SizeInUseBytes - status.LiveBytes,
             SpareVersions = status.SpareVersions,
+            CutsHistory = status.CutsHistory,
             ArchivedFrom = status.Archive?.From,
             CurrentArchive =
                 status.Archive is { From: not null } archive && archive.Warning() is null ? archive.Place : null,

@@ -84,6 +84,8 @@ internal sealed class HistoryRoom(
 
     private const long UndoMilliseconds = 60 * 60_000;
 
+    private const long ReportCutMilliseconds = 24 * 60 * 60_000;
+
     /// <summary>
     /// The bytes of memory that one version of a key takes besides the key index's large arrays (slabs): in its tree,
     /// its hash table and the list of versions that a compaction will drop.
@@ -96,6 +98,7 @@ internal sealed class HistoryRoom(
     private Task dropping = Task.CompletedTask;
     private long mostVersions = 1;
     private long loggedAt;
+    private long cutAt;
 
     /// <summary>A task that completes when no compaction of this class is under way.</summary>
     public Task UnderWay
@@ -154,6 +157,9 @@ internal sealed class HistoryRoom(
     /// <summary>How many versions fit into the memory beside the live keys, before even the newest history is dropped.</summary>
     public long SpareVersions => Math.Max(0, MaxVersions(LargestShareOfMemory) - machine.Current.Index.LiveKeys);
 
+    /// <summary>Whether this member has asked for a compaction in the last day, because its own memory was short.</summary>
+    public bool CutsHistory => Volatile.Read(ref cutAt) is > 0 and long at && date() - at < ReportCutMilliseconds;
+
     private long FreeKeyBytes => RoomForIndex(KeyShareOfMemory) - machine.Current.Index.KeyBytes;
 
     private long QuotaBytes => settings.Now.EffectiveQuotaBytes;
@@ -206,6 +212,7 @@ internal sealed class HistoryRoom(
         }
         else if (forMemory > 0)
         {
+            Volatile.Write(ref cutAt, date());
             _ = Begin(RevisionForMemory, "the memory of this member", stop);
         }
         else if (leads && state.Alarms.Has(AlarmKind.NoSpace))

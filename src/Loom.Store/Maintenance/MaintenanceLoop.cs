@@ -148,6 +148,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
     public long SpareVersions => history.SpareVersions;
 
+    /// <inheritdoc cref="HistoryRoom.CutsHistory"/>
+    public bool CutsHistory => history.CutsHistory;
+
     /// <inheritdoc cref="HistoryRoom.WriteBudget"/>
     public WorkBudget WriteBudget => history.WriteBudget;
 

@@ -173,6 +173,9 @@ public sealed record LoomStatus
     /// <summary>How many old versions and tombstones the memory can keep beside the live keys.</summary>
     internal long SpareVersions { get; init; }
 
+    /// <summary>Whether this member has compacted the cluster's history in the last day, because its memory was short.</summary>
+    internal bool CutsHistory { get; init; }
+
     /// <summary>The state of the continuous backups, or null if this replica has no place for them.</summary>
     internal ArchiveStatus? Archive { get; init; }
 

@@ -222,6 +222,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 SizeInUseBytes = sizes.InUseBytes,
                 LiveBytes = Math.Max(0, sizes.InUseBytes - state.HistoryBytes),
                 SpareVersions = maintenance.SpareVersions,
+                CutsHistory = maintenance.CutsHistory,
                 Archive = Archive,
                 FaultTolerance = raft.Placement,
                 Warnings = Warnings(),

@@ -124,7 +124,9 @@ internal sealed class ClusterAdviceTests
                 run.Output.Contains($"loom recover on the directory of {cluster.Names[2]}", StringComparison.Ordinal),
             _ => cluster.Errors()
         );
-        Assert.That(status.Output, Does.Not.Contain("It forms once"));
+        Assert.That(status.Output, Does.Not.Contain("It forms once").And.Not.Contain("has not formed yet"));
+        Assert.That(status.Output, Does.Contain($"{cluster.Names[0]} has no data. Its cluster exists"));
+        Assert.That(status.Output, Does.Contain($"{cluster.Names[1]}\tvoter, no data").And.Not.Contain("no response"));
         Assert.That(status.Code, Is.EqualTo(ExitCode.NoQuorum));
     }
 

@@ -59,6 +59,10 @@ internal sealed class RulesTests
             p => p.Cluster.Indexes = [new() { IsBuilt = true, HasDuplicates = true }],
             "Warning index-duplicates"
         ),
+        ("others a little larger", p => p["a"].Root!.Process.MemoryLimitBytes += 100 * MiB, ""),
+        ("a small member", p => p["c"].Root!.Process.MemoryLimitBytes /= 2, "Note history-cut-by-member c"),
+        ("a small member cuts history", p => CutHistory(p, spareOfOthers: 2001), "Warning history-cut-by-member c"),
+        ("equal members cut history", p => CutHistory(p, spareOfOthers: 2000), ""),
         ("killed", p => p.Kill("c"), "Critical member-down c"),
         ("two killed", KillTwo, "Critical no-quorum; Warning member-unknown b; Warning member-unknown c"),
         ("alone without a quorum", p => p["b"].NoQuorum = true, "Critical member-cut-off b"),
@@ -199,7 +203,11 @@ internal sealed class RulesTests
         ("alarm NOSPACE", p => p.Everywhere(m => m.Alarms = [new("NOSPACE", 0xb)]), "Critical quota-reached"),
         ("memory with room", p => p["b"].Root!.Process.ResidentBytes = 899 * MiB, ""),
         ("memory used", p => p["b"].Root!.Process.ResidentBytes = 901 * MiB, "Warning memory-low b"),
-        ("memory small", p => p["b"].Root!.Process.MemoryLimitBytes = 223 * MiB, "Warning memory-low b"),
+        (
+            "memory small",
+            p => p["b"].Root!.Process.MemoryLimitBytes = 223 * MiB,
+            "Warning memory-low b; Note history-cut-by-member b"
+        ),
         ("limits unknown", p => p["b"].Root!.Process = new(), ""),
         ("enough files", p => p["b"].Root!.Process.FileLimit = 4096, ""),
         ("few files", p => p["b"].Root!.Process.FileLimit = 4095, "Warning file-limit-low b"),
@@ -344,10 +352,19 @@ internal sealed class RulesTests
 
     [TestCase("x", "Note too-few-voters")]
     [TestCase("x x x", "Note datacenter-fatal a,b,c")]
-    [TestCase("x x y", "Warning datacenter-fatal a,b")]
+    [TestCase("x x y", "Warning datacenter-fatal a,b; Warning writes-in-one-datacenter a,b")]
+    [TestCase("x x y y", "Warning datacenter-fatal a,b; Warning datacenter-fatal c,d")]
     [TestCase("x x y y z", "")]
     public void Placement(string datacenters, string findings) =>
         Assert.That(string.Join("; ", new Patient(datacenters.Split(' ')).Findings), Is.EqualTo(findings));
+
+    [Test]
+    public void With_the_goal_of_two_datacenters_a_loss_stops_writes_and_loses_none()
+    {
+        Patient patient = new("x", "x", "y");
+        patient.Cluster.NeedsTwoDatacenters = true;
+        Assert.That(patient.Findings, Is.Not.Empty.And.None.Contains("writes-in-one-datacenter"));
+    }
 
     [Test]
     public void A_lost_voter_is_a_warning_while_another_one_may_be_lost()
@@ -389,8 +406,8 @@ internal sealed class RulesTests
         );
         Assert.That(
             Checks.All.Select(check => check.Code).Except(found.Split(' ', ';')),
-            Is.EqualTo(new[] { "datacenter-fatal" }),
-            "that one is in the test of placement"
+            Is.EqualTo(new[] { "datacenter-fatal", "writes-in-one-datacenter" }),
+            "those are in the test of placement"
         );
     }
 
@@ -422,6 +439,13 @@ internal sealed class RulesTests
         four.Member("d").Role = "standby";
         four["d"].Root!.Archive = new();
         patient.Cluster.Members = four.Cluster.Members;
+    }
+
+    private static void CutHistory(Patient patient, long spareOfOthers)
+    {
+        patient.Everywhere(member => member.SpareVersions = spareOfOthers);
+        patient["c"].SpareVersions = 1000;
+        patient["c"].CutsHistory = true;
     }
 
     private static void KillTwo(Patient patient)

@@ -56,14 +56,29 @@ internal static class ReportCalls
         ClusterMember member,
         MemberReport first,
         CommandSession session
-    ) => member.Id == first.MemberId ? first : await AskAsync(member.Id, first.ClusterId, member.ClientUrls, session);
+    ) =>
+        member.Id == first.MemberId ? first : await AskAsync(own => Is(own, member, first), member.ClientUrls, session);
 
     /// <summary>
     /// Asks one member for its report, trying its URLs in turn. Returns null if that member responds at none of them.
     /// </summary>
-    public static async Task<MemberReport?> AskAsync(
+    public static Task<MemberReport?> AskAsync(
         ulong member,
         ulong cluster,
+        IEnumerable<string> urls,
+        CommandSession session
+    ) => AskAsync(own => own.MemberId == member && own.ClusterId == cluster, urls, session);
+
+    /// <summary>
+    /// Returns whether a report is that of a member which <paramref name="lister"/> lists. An emptied member knows the
+    /// members of its cluster only by the names in its options.
+    /// </summary>
+    private static bool Is(MemberReport own, ClusterMember member, MemberReport lister) =>
+        (own.MemberId == member.Id && own.ClusterId == lister.ClusterId)
+        || (own.ClusterId != 0 && own.ClusterId == lister.HeardClusterId && own.Name == member.Name);
+
+    private static async Task<MemberReport?> AskAsync(
+        Func<MemberReport, bool> isMeant,
         IEnumerable<string> urls,
         CommandSession session
     )
@@ -76,7 +91,7 @@ internal static class ReportCalls
                 MemberReport own = await ReadAsync(client);
 
                 // Check who responded. Behind a wrong or shared address it may be another member.
-                if (own.MemberId == member && own.ClusterId == cluster)
+                if (isMeant(own))
                 {
                     return own;
                 }

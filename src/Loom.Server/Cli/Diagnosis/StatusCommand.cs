@@ -132,7 +132,8 @@ internal static class StatusCommand
     private static string ClusterLine(MemberReport newest, StatusRow[] rows)
     {
         string leader = rows.FirstOrDefault(r => r.Member.Id == newest.LeaderId)?.Member.Name ?? "unknown";
-        return $"cluster {newest.ClusterId:x}  seen by {newest.Name}  leader {leader}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}";
+        ulong cluster = newest.ClusterId == 0 ? newest.HeardClusterId : newest.ClusterId;
+        return $"cluster {cluster:x}  seen by {newest.Name}  leader {leader}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}";
     }
 
     /// <summary>Says how far back one can go, with times that <c>loom revert</c> takes as they are printed.</summary>
@@ -241,6 +242,7 @@ internal static class StatusCommand
                 $"{row.Member.Role}, not asked without TLS",
             null => $"{row.Member.Role}, no response",
             { Failure.Length: > 0 } => "failed",
+            { HeardClusterId: not 0 } => $"{row.Member.Role}, no data",
             _ when row.Member.Id == survey.Newest.LeaderId => "leader",
             { NoQuorum: true } => $"{row.Member.Role}, no quorum",
             _ => row.Member.Role,

@@ -112,6 +112,8 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
     /// </summary>
     private static MemberReport NewestOf(StatusRow[] rows, MemberReport first) =>
         rows.Where(r => r.Own is { LeaderId: not 0 })
+            // An emptied member knows best why it cannot join, unless the others work.
+            .Where(r => first.HeardClusterId == 0 || r.Own!.HasLeader)
             .Select(r => r.Own!)
             .OrderByDescending(o => o.Term)
             .ThenBy(o => o.LeaderId == o.MemberId ? 0 : 1)
