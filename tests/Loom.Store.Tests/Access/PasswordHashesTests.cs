@@ -7,7 +7,7 @@ namespace Loom.Store.Tests.Access;
 /// <summary>What a flood of logins costs a member.</summary>
 internal sealed class PasswordHashesTests
 {
-    private const int MaxWaiting = 256;
+    private const int MaxWaiting = 1024;
 
     /// <summary>
     /// Goal: more than so many are refused at once, and places are given back, by those who give up, too. Method: all
@@ -15,7 +15,7 @@ internal sealed class PasswordHashesTests
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
-    public async Task No_more_than_256_passwords_wait_and_who_gives_up_leaves_his_place()
+    public async Task No_more_than_1024_passwords_wait_and_who_gives_up_leaves_his_place()
     {
         PasswordHashes hashes = new(cost: 12);
         for (int round = 0; round < 2; round++)
