@@ -16,7 +16,8 @@ namespace Loom.Administration;
 public interface ILoomCluster
 {
     /// <summary>
-    /// The members of the cluster as this replica knows them, sorted by id. Reading them needs no quorum.
+    /// The members of the cluster as this replica knows them, sorted by id. Reading them needs no quorum. A member
+    /// that is being removed stays in the list until that change is committed, so you may stop it once it is gone here.
     /// </summary>
     IReadOnlyList<LoomMember> Members { get; }
 
@@ -155,7 +156,8 @@ public interface ILoomCluster
     Task TransferLeadershipAsync(MemberId target = default, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Does the same as <see cref="ChangeMembersAsync"/> with the types of Loom.Raft, for Loom's own server.
+    /// Does the same as <see cref="ChangeMembersAsync"/> with the types of Loom.Raft, for Loom's own server. It
+    /// returns the members to show (<see cref="RaftNodeStatus.Listed"/>).
     /// </summary>
     internal Task<Configuration> ChangeAsync(MembershipChange change, CancellationToken cancellationToken = default);
 

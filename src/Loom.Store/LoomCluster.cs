@@ -12,7 +12,7 @@ namespace Loom.Administration;
 /// <summary>Implements <see cref="ILoomCluster"/> for one caller.</summary>
 internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
 {
-    public IReadOnlyList<LoomMember> Members => LoomMember.AllOf(access.Replica.Status.Configuration);
+    public IReadOnlyList<LoomMember> Members => LoomMember.AllOf(access.Replica.Status.Listed);
 
     public IReadOnlyList<ClusterSetting> Settings
     {
@@ -109,7 +109,24 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         await CallerAudit
             .NoteAsync(access, AuditNoteCommand.MembersRequest, steps, cancellationToken)
             .ConfigureAwait(false);
-        return await access.Replica.ChangeMembersAsync(change, cancellationToken).ConfigureAwait(false);
+        Configuration inForce = await access
+            .Replica.ChangeMembersAsync(change, cancellationToken)
+            .ConfigureAwait(false);
+
+        // A member that has removed itself never gets the entry that ends the change. For any other member, the
+        // configuration in force may already be that of the next change, which is not committed.
+        LoomStatus status = access.Replica.Status;
+        MemberId[] removed =
+        [
+            .. change.Steps.Where(step => step.Kind == MemberStepKind.Remove).Select(step => step.Id),
+        ];
+        return removed.Contains(status.MemberId)
+            ? inForce with
+            {
+                Members = [.. inForce.Members.ExceptBy(removed, member => member.Id)],
+                OutgoingVoters = [],
+            }
+            : status.Listed;
     }
 
     public MembershipPreview Preview(MembershipChange change)

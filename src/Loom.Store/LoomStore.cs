@@ -123,7 +123,7 @@ public sealed partial class LoomStore : ILoomReplica
     {
         LoomStatus status = Status;
         RaftNodeStatus raft = status.Raft;
-        Member? self = status.Configuration.Find(raft.MemberId);
+        Member? self = status.Listed.Find(raft.MemberId);
         return new(
             new StoreInfo
             {

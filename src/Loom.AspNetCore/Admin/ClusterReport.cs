@@ -60,6 +60,7 @@ internal sealed record ClusterReport
                     Name = member.Name.Length > 0 ? member.Name : id,
                     Datacenter = member.Datacenter,
                     Role = member.Role,
+                    Change = member.Change,
                     IsHeard = member.IsHeard,
                 },
             ],
@@ -81,6 +82,9 @@ internal sealed record ExaminedMember
 
     /// <summary>The member's role in the configuration: voter, standby, learner, joining or suspended.</summary>
     public string Role { get; set; } = "";
+
+    /// <inheritdoc cref="ClusterMember.Change"/>
+    public string? Change { get; set; }
 
     public IReadOnlyList<string> PeerUrls { get; set; } = [];
 

@@ -36,21 +36,11 @@ internal sealed class ClusterStatusService(Callers callers, ClientPort port) : C
         else
         {
             members = await store.Cluster.ChangeAsync(change, context.CancellationToken);
-
-            // A member that has removed itself never gets the entry that ends the joint configuration.
             RaftNodeStatus now = store.Status.Raft;
-            placement = FurtherLosses.Sentence(
-                members with
-                {
-                    OutgoingVoters = [],
-                },
-                now.MissingVoters,
-                noQuorum: false,
-                now.CutLinks
-            );
+            placement = FurtherLosses.Sentence(members, now.MissingVoters, noQuorum: false, now.CutLinks);
         }
 
-        LoomStatus after = store.Status with { Configuration = members, FaultTolerance = placement };
+        LoomStatus after = store.Status with { Listed = members, FaultTolerance = placement };
         return new ChangeMembersResponse { Report = Report(store, after), ClusterToken = token };
     }
 

@@ -113,7 +113,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
         return new ClusterReport
         {
             ClusterId = $"{status.Raft.ClusterId:x}",
-            AskedMember = status.Configuration.Find(status.Raft.MemberId)?.Name ?? "",
+            AskedMember = status.Listed.Find(status.Raft.MemberId)?.Name ?? "",
             IsOfObserver = status.Raft.IsObserver,
             Indexes = indexes,
             Updates = await UpdateSurvey.StoppedAsync(store, store.Time.GetUtcNow(), stop),
@@ -136,6 +136,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             Name = name,
             Datacenter = member.Datacenter,
             Role = member.Role.ToString().ToLowerInvariant(),
+            Change = ClusterMember.ChangeOf(member),
             PeerUrls = member.PeerUrls,
             ClientUrls = member.ClientUrls,
             IsHeard = member.Id == raft.MemberId || DoctorRpc.Hears(raft, member.Id),

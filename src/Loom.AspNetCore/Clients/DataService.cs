@@ -38,13 +38,13 @@ internal sealed class DataService(
         {
             ClusterId = raft.ClusterId,
             CopyOf = store.Lineage()?.CopyOf ?? 0,
-            Datacenter = status.Configuration.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
+            Datacenter = status.Listed.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
             Ready = health.Refusal is null,
             ElectionTimeoutMs = (uint)electionTimeout.TotalMilliseconds,
             FeatureLevel = FeatureLevel.Newest,
             Members =
             {
-                from member in status.Configuration.Members
+                from member in status.Listed.Members
                 from url in addresses.Of(member, raft)
                 select new MemberAddress { Datacenter = member.Datacenter, ClientUrl = url },
             },

@@ -127,7 +127,7 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
             Log(connection, $"Transfer leadership to {target.Id}");
         }
 
-        return Response(status.Configuration, status.FaultTolerance);
+        return Response(status.Listed, status.FaultTolerance);
     }
 
     private static JsonObject Response(Configuration members, string? placement) =>
@@ -146,8 +146,10 @@ internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
             step.Kind = "remove";
 
             // Refuse a successor that is a voter. Promoting it would change nothing, which would leave a plain removal
-            // that the user did not ask for.
-            return store.Status.Configuration.Find(successor)?.Role == MemberRole.Voter
+            // that the user did not ask for. If that removal is under way, this is a repeat, and waits for it.
+            Configuration listed = store.Status.Listed;
+            bool isRepeat = listed.Find(new MemberId(step.Id))?.Transition == Raft.Model.MemberTransition.Leaves;
+            return listed.Find(successor)?.Role == MemberRole.Voter && !isRepeat
                 ? throw DashboardRefusal.Wrong("The successor is a voter already. Choose a standby or a learner.")
                 : [new MemberChange { Kind = "promote", Id = successor.Value }, step];
         }

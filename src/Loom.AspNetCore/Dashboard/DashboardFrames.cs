@@ -30,6 +30,7 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["name"] = member.Name,
             ["datacenter"] = member.Datacenter,
             ["role"] = member.Role.ToString().ToLowerInvariant(),
+            ["change"] = ClusterMember.ChangeOf(member),
             ["peerUrls"] = DashboardCall.List(member.PeerUrls.Select(url => (JsonNode)url)),
         };
 
@@ -98,9 +99,7 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["quota"] = status.QuotaBytes,
             ["readLeases"] = status.Configuration.ReadLeaseDuration > TimeSpan.Zero,
             ["members"] = DashboardCall.List(
-                status.Configuration.Members.Select(member =>
-                    Describe(member, raft, stats.GetValueOrDefault(member.Id))
-                )
+                status.Listed.Members.Select(member => Describe(member, raft, stats.GetValueOrDefault(member.Id)))
             ),
         };
     }

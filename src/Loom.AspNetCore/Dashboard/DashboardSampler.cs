@@ -89,7 +89,7 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
     private void Ask(bool isFirst)
     {
         Collect();
-        IReadOnlyList<Member> members = store.Status.Raft.IsObserver ? [] : store.Status.Configuration.Members;
+        IReadOnlyList<Member> members = store.Status.Raft.IsObserver ? [] : store.Status.Listed.Members;
         foreach (MemberId known in stats.Keys.Where(id => isFirst || members.All(member => member.Id != id)).ToArray())
         {
             stats.Remove(known);

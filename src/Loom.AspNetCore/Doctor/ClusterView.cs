@@ -47,7 +47,7 @@ internal sealed class ClusterView
         Configuration = new Raft.Configuration(
             facts.NeedsTwoDatacenters ? PlacementGoal.TwoDatacenters : PlacementGoal.Majority,
             [.. Members.Select(ForQuorums).OrderBy(member => member.Id)],
-            []
+            OldVoters()
         );
         IsMinority = !FurtherLosses.CanCommit(Configuration, Ids(Down));
         LargestPrefix = facts.LargestPrefix;
@@ -93,11 +93,27 @@ internal sealed class ClusterView
 
     public static bool IsVoter(ExaminedMember member) => member.Role == "voter";
 
+    /// <summary>Returns whether the member votes only until the change that is under way is committed.</summary>
+    public static bool IsLosingVote(ExaminedMember member) =>
+        IsVoter(member) && member.Change is (ClusterMember.Leaving or ClusterMember.LosingVote);
+
     public static MemberId[] Ids(IEnumerable<ExaminedMember> members) => [.. members.Select(member => member.MemberId)];
 
     /// <summary>Returns whether the leader cannot count on a voter now, because it is cut off or behind.</summary>
     public bool IsMissing(ExaminedMember member) =>
         Newest?.Members.Any(one => one.Missing && one.Id == member.MemberId.Value) == true;
+
+    /// <summary>
+    /// Returns the voters from before a change of the voters that is under way, or none. A quorum needs a majority of
+    /// them too.
+    /// </summary>
+    private MemberId[] OldVoters()
+    {
+        ExaminedMember[] voters = [.. Members.Where(IsVoter)];
+        return voters.All(voter => voter.Change is null)
+            ? []
+            : [.. Ids(voters.Where(voter => voter.Change != ClusterMember.GainingVote)).Order()];
+    }
 
     private static Member ForQuorums(ExaminedMember member) =>
         new(
@@ -105,7 +121,7 @@ internal sealed class ClusterView
             0,
             member.Name,
             member.Datacenter,
-            IsVoter(member) ? MemberRole.Voter : MemberRole.Standby,
+            IsVoter(member) && !IsLosingVote(member) ? MemberRole.Voter : MemberRole.Standby,
             [],
             []
         );

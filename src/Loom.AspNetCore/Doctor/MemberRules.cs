@@ -51,7 +51,7 @@ internal static class MemberRules
         if (cluster.IsMinority && down.Length > 0)
         {
             yield return Checks.NoQuorum.Critical(
-                $"No examined member hears {Words.List(down)}. They may be working. The voters that were heard have no quorum without them."
+                $"No examined member hears {Words.List(down)}. They may be working. The voters that were heard have no quorum without them.{StillNeeded(cluster)}"
             );
         }
         else if (cluster.Reporting.Count > 0 && !cluster.Reporting.Any(one => one.Facts.HasLeader))
@@ -61,6 +61,13 @@ internal static class MemberRules
                 : Checks.NoLeader.Critical("No examined member knows a leader.");
         }
     }
+
+    /// <summary>Returns a sentence for each voter that an operator may have stopped too early, taking it for gone.</summary>
+    private static string StillNeeded(ClusterView cluster) =>
+        string.Concat(
+            from member in cluster.Down.Where(ClusterView.IsLosingVote)
+            select $" {member.Name} is {member.Change}, but it counts until that change is committed: start it again."
+        );
 
     private static IEnumerable<Finding> LostWrites(ClusterView cluster) =>
         from id in HoldersOfLostWrites(cluster)

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Core.Options;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Options;
 using Wire = Loom.Client.Protos.Etcd;
 
@@ -62,7 +63,10 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
     )
     {
         await ChangeAsync(callers.For(context).Cluster, MemberStep.Remove(new MemberId(request.ID)));
-        return new Wire.MemberRemoveResponse { Header = headers.WithoutRevision(), Members = { Members() } };
+
+        // A member that has removed itself never gets the entry that takes it off its own list.
+        IEnumerable<Wire.Member> left = Members().Where(member => member.ID != request.ID);
+        return new Wire.MemberRemoveResponse { Header = headers.WithoutRevision(), Members = { left } };
     }
 
     public override async Task<Wire.MemberUpdateResponse> MemberUpdate(
@@ -81,7 +85,7 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
     )
     {
         MemberId id = new(request.ID);
-        if (store.Status.Configuration.Find(id)?.Role == MemberRole.Voter)
+        if (store.Status.Listed.Find(id) is { Role: MemberRole.Voter, Transition: not MemberTransition.GainsVote })
         {
             throw new RpcException(new Status(StatusCode.FailedPrecondition, EtcdError.NotALearner));
         }
@@ -121,7 +125,7 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
     private IEnumerable<Wire.Member> Members()
     {
         LoomStatus status = store.Status;
-        return status.Configuration.Members.Select(member => Translate(member, status.Raft));
+        return status.Listed.Members.Select(member => Translate(member, status.Raft));
     }
 
     private Wire.Member Translate(Member member, RaftNodeStatus raft) =>

@@ -102,7 +102,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
     private string Leader()
     {
         LoomStatus status = store.Status;
-        Raft.Member? leader = status.Configuration.Find(status.Raft.Leader);
+        Raft.Member? leader = status.Listed.Find(status.Raft.Leader);
         return leader is null ? "no known member" : leader.Name + PlaceText.In(leader.Datacenter);
     }
 }

@@ -115,10 +115,10 @@ internal sealed class MemberPeers
     /// <summary>
     /// Returns the status with the state of each connection, and with the progress of an incoming snapshot.
     /// </summary>
-    public RaftNodeStatus Complete(RaftNodeStatus status, Configuration configuration, SnapshotProgress? snapshot) =>
+    public RaftNodeStatus Complete(RaftNodeStatus status, SnapshotProgress? snapshot) =>
         status with
         {
-            Peers = [.. configuration.Members.Where(m => m.Id != status.MemberId).Select(m => PeerOf(m.Id, status))],
+            Peers = [.. status.Listed!.Members.Where(m => m.Id != status.MemberId).Select(m => PeerOf(m.Id, status))],
             Problem = Formation.Problem,
             HeardClusterId = Formation.HeardClusterId,
             Snapshot = snapshot,

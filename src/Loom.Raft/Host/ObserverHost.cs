@@ -47,7 +47,7 @@ internal sealed class ObserverHost : RaftHost
         RpcHandlers handlers = new();
         Rpc = new MemberRpc(
             handlers,
-            () => (id, Board.Configuration),
+            () => (id, Board.Listed),
             (member, request, _) =>
                 Task.FromResult(
                     handlers.IsForObservers(request.Topic)

@@ -238,7 +238,7 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <param name="leader">The member to which this replica sends its writes.</param>
     protected string? Describe(WriteStall? wait, MemberId leader) =>
         wait is not null && Now is var now && now >= wait.OverdueAt
-            ? wait.Describe(now, Board.Configuration.Find(leader)?.Label ?? "the leader")
+            ? wait.Describe(now, Board.Listed.Find(leader)?.Label ?? "the leader")
             : null;
 
     /// <summary>Starts the deadline for closing.</summary>

@@ -60,7 +60,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             throw;
         }
         peerRpc = new PeerRpc(() => start.Peers.Transport);
-        Rpc = new MemberRpc(Handlers, () => (Board.Status.MemberId, Board.Configuration), peerRpc.CallAsync);
+        Rpc = new MemberRpc(Handlers, () => (Board.Status.MemberId, Board.Listed), peerRpc.CallAsync);
         _ = Rpc.Handle(LogCopies.Topic, (request, _) => ValueTask.FromResult(start.RespondWithEntries(request.Span)));
         ObserverLevel.Serve(Rpc, () => Feed.Thread.Level);
     }
@@ -138,7 +138,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     /// <summary>Returns the member's status, including the state of its connections and its observers.</summary>
     public override RaftNodeStatus Status()
     {
-        RaftNodeStatus status = start.Peers.Complete(Board.Status, Board.Configuration, running?.Snapshots.Progress);
+        RaftNodeStatus status = start.Peers.Complete(Board.Status, running?.Snapshots.Progress);
         bool lacksSource = running?.Snapshots.LacksSource == true;
         return status with
         {

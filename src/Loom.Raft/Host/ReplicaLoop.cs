@@ -250,7 +250,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
             last.ApplyLacksData ? null : last.ApplyPause,
             status.ApplyLacksData ? null : status.ApplyPause
         );
-        LogStall(status, configuration, at);
+        LogStall(status, status.Listed!, at);
         board.Publish(status, configuration);
         if (status.Leader != last.Leader)
         {

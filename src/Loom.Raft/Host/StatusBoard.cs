@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Topology;
 
 namespace Loom.Raft.Host;
@@ -9,7 +10,7 @@ namespace Loom.Raft.Host;
 internal sealed class StatusBoard(MemberId self, Configuration configuration)
 {
     private readonly object gate = new();
-    private volatile RaftNodeStatus status = new() { MemberId = self };
+    private volatile RaftNodeStatus status = new() { MemberId = self, Listed = MemberList.Of(configuration) };
     private volatile Configuration inForce = configuration;
     private volatile TaskCompletionSource? changed;
     private volatile bool hasFailed;
@@ -23,6 +24,9 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
     public RaftNodeStatus Status => status;
 
     public Configuration Configuration => inForce;
+
+    /// <inheritdoc cref="RaftNodeStatus.Listed"/>
+    public Configuration Listed => status.Listed!;
 
     /// <summary>True once this member has failed, and acknowledges nothing more.</summary>
     public bool HasFailed => hasFailed;
@@ -89,6 +93,8 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
         }
         status = next with
         {
+            // An observer's status has no list, because all its configurations are committed.
+            Listed = next.Listed ?? (ReferenceEquals(configuration, inForce) ? Listed : MemberList.Of(configuration)),
             LazyPlacement = placement,
             Autopilot = Autopilot?.Reason,
             IsAutopilotIdle = Autopilot == AutopilotAdvice.Idle,

@@ -46,6 +46,12 @@ public sealed record Configuration(
     /// </summary>
     internal string ReadLeaseScope => Settings.GetValueOrDefault(Model.ClusterSettings.ReadLeaseScope, "");
 
+    /// <summary>
+    /// In a joint configuration, the members that the change removes, sorted by id. A replica that starts from a
+    /// snapshot has no earlier configuration, and must still list them by name (rule E17).
+    /// </summary>
+    internal IReadOnlyList<Member> Removed { get; init; } = [];
+
     /// <summary>Returns the member with this id, or null if there is none.</summary>
     public Member? Find(MemberId id)
     {

@@ -11,6 +11,7 @@ namespace Loom.Raft.Model;
 /// u8 n, n × str client url u16 outgoing voters | u64 id each, ascending
 /// role + 128 = a stand-in
 /// u64 duration of read leases, ms | u8 n, n × (str name | str value) of the other settings, ascending names
+/// only if a joint configuration removes members: u16 count | those members, as above
 /// str = u16 length + UTF-8; all integers little-endian
 /// </code>
 /// Equal configurations have equal bytes, so a member list that is not strictly ascending is refused on both sides.
@@ -26,22 +27,9 @@ internal static class ConfigurationCodec
         writer.Byte(Version);
         writer.Byte(checked((byte)configuration.FeatureLevel));
         writer.Byte((byte)configuration.Goal);
-        writer.UInt16(configuration.Members.Count);
-        MemberId previous = MemberId.None;
-        foreach (Member member in configuration.Members)
-        {
-            RequireAscending(ref previous, member.Id);
-            writer.UInt64(member.Id.Value);
-            writer.UInt64(member.Incarnation);
-            writer.ShortText(member.Name);
-            writer.ShortText(member.Datacenter);
-            writer.Byte((byte)((int)member.Role | (member.IsStandIn ? StandInBit : 0)));
-            WriteStrings(writer, member.PeerUrls);
-            WriteStrings(writer, member.ClientUrls);
-        }
-
+        WriteMembers(writer, configuration.Members);
         writer.UInt16(configuration.OutgoingVoters.Count);
-        previous = MemberId.None;
+        MemberId previous = MemberId.None;
         foreach (MemberId id in configuration.OutgoingVoters)
         {
             RequireAscending(ref previous, id);
@@ -50,6 +38,11 @@ internal static class ConfigurationCodec
 
         writer.UInt64(checked((ulong)configuration.ReadLeaseDuration.TotalMilliseconds));
         WriteSettings(writer, configuration.Settings);
+        if (configuration is { IsJoint: true, Removed.Count: > 0 })
+        {
+            WriteMembers(writer, configuration.Removed);
+        }
+
         return writer.Written.ToArray();
     }
 
@@ -95,6 +88,52 @@ internal static class ConfigurationCodec
         }
 
         PlacementGoal goal = (PlacementGoal)reader.Byte();
+        Member[] members = ReadMembers(ref reader);
+        MemberId[] outgoing = new MemberId[reader.UInt16()];
+        MemberId previous = MemberId.None;
+        for (int i = 0; i < outgoing.Length; i++)
+        {
+            outgoing[i] = new MemberId(reader.UInt64());
+            RequireAscending(ref previous, outgoing[i]);
+        }
+
+        ulong leaseMilliseconds = reader.UInt64();
+        if (leaseMilliseconds > int.MaxValue)
+        {
+            throw new InvalidDataException($"a configuration has read leases of {leaseMilliseconds} ms");
+        }
+
+        ImmutableSortedDictionary<string, string> settings = ReadSettings(ref reader);
+        Member[] removed = outgoing.Length > 0 && reader.Remaining > 0 ? ReadMembers(ref reader) : [];
+        reader.End();
+        return new Configuration(goal, members, outgoing)
+        {
+            FeatureLevel = level,
+            ReadLeaseDuration = TimeSpan.FromMilliseconds((long)leaseMilliseconds),
+            Settings = settings,
+            Removed = removed,
+        };
+    }
+
+    private static void WriteMembers(WireWriter writer, IReadOnlyList<Member> members)
+    {
+        writer.UInt16(members.Count);
+        MemberId previous = MemberId.None;
+        foreach (Member member in members)
+        {
+            RequireAscending(ref previous, member.Id);
+            writer.UInt64(member.Id.Value);
+            writer.UInt64(member.Incarnation);
+            writer.ShortText(member.Name);
+            writer.ShortText(member.Datacenter);
+            writer.Byte((byte)((int)member.Role | (member.IsStandIn ? StandInBit : 0)));
+            WriteStrings(writer, member.PeerUrls);
+            WriteStrings(writer, member.ClientUrls);
+        }
+    }
+
+    private static Member[] ReadMembers(ref WireReader reader)
+    {
         Member[] members = new Member[reader.UInt16()];
         MemberId previous = MemberId.None;
         for (int i = 0; i < members.Length; i++)
@@ -119,28 +158,7 @@ internal static class ConfigurationCodec
             };
         }
 
-        MemberId[] outgoing = new MemberId[reader.UInt16()];
-        previous = MemberId.None;
-        for (int i = 0; i < outgoing.Length; i++)
-        {
-            outgoing[i] = new MemberId(reader.UInt64());
-            RequireAscending(ref previous, outgoing[i]);
-        }
-
-        ulong leaseMilliseconds = reader.UInt64();
-        if (leaseMilliseconds > int.MaxValue)
-        {
-            throw new InvalidDataException($"a configuration has read leases of {leaseMilliseconds} ms");
-        }
-
-        ImmutableSortedDictionary<string, string> settings = ReadSettings(ref reader);
-        reader.End();
-        return new Configuration(goal, members, outgoing)
-        {
-            FeatureLevel = level,
-            ReadLeaseDuration = TimeSpan.FromMilliseconds((long)leaseMilliseconds),
-            Settings = settings,
-        };
+        return members;
     }
 
     private static void WriteSettings(WireWriter writer, ImmutableSortedDictionary<string, string> settings)

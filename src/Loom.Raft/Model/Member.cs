@@ -29,6 +29,12 @@ public sealed record Member(
     public bool IsStandIn { get; init; }
 
     /// <summary>
+    /// What the change that is under way does to this member. Only a <see cref="Model.MemberList"/> sets it, and the
+    /// log does not store it.
+    /// </summary>
+    internal Model.MemberTransition Transition { get; init; }
+
+    /// <summary>
     /// True if the member's settings name no datacenter, so that it counts as alone in a datacenter of its own name.
     /// </summary>
     internal bool NamesNoDatacenter => Datacenter == Name;

@@ -192,6 +192,12 @@ public sealed record RaftNodeStatus
     public IReadOnlyList<MemberId> MissingMembers { get; init; } = [];
 
     /// <summary>
+    /// The members to show, among them those that a change has not removed for good (<see cref="Model.MemberList"/>).
+    /// It is null only in a status that no running replica has published.
+    /// </summary>
+    internal Configuration? Listed { get; init; }
+
+    /// <summary>
     /// True if this member holds a read lease, which lets it serve linearizable reads without the network.
     /// </summary>
     public bool HoldsReadLease { get; init; }

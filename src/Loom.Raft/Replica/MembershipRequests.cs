@@ -61,12 +61,9 @@ internal sealed class MembershipRequests(
         }
 
         // Check for unknown members now, because later a missing member may be one that this very change has removed.
-        // Both configurations must lack it: an uncommitted change may still be lost, and remove or restore it.
+        // A member that is still listed is known: the caller waits for the change that removes it (rule E17).
         ConfigurationAt committed = core.Configurations.Last(at => at.Index <= core.Commit);
-        if (
-            MembershipPlan.UnknownOf(core.Configuration, request.Change) is { } unknown
-            && MembershipPlan.UnknownOf(committed.Configuration, request.Change) is not null
-        )
+        if (MembershipPlan.UnknownOf(MemberList.Of(core.Configurations, core.Commit), request.Change) is { } unknown)
         {
             effects.Changes.Add(
                 new MembershipCompletion(request, new MembershipOutcome(0, unknown.Refusal, unknown.Reason))

@@ -17,6 +17,9 @@ internal sealed class StatusBuilder(
 )
 {
     private readonly List<PeerView> peers = [];
+    private Configuration listed = Configuration.Empty;
+    private Configuration? listedNewest;
+    private Configuration? listedCommitted;
 
     /// <summary>The reason why the log waits for disk space, or null if it does not (rule S6).</summary>
     public string? LogPause { get; set; }
@@ -29,6 +32,7 @@ internal sealed class StatusBuilder(
 
     public RaftNodeStatus Capture(bool holdsReadLease, WriteStall? wait)
     {
+        UpdateList();
         core.Peers(peers);
         PeerStatus[] rows = new PeerStatus[peers.Count];
         for (int i = 0; i < rows.Length; i++)
@@ -59,6 +63,7 @@ internal sealed class StatusBuilder(
             IsElecting = core.Leader.IsNone && core.HasHadLeader && !gate.IsCutOff,
             Failure = effects.Failure?.Message,
             LogBytes = log.SizeBytes,
+            Listed = listed,
             Peers = rows,
             HoldsReadLease = holdsReadLease,
             ReadLeaseHolders = core.GrantedLeases is { Count: > 0 } leases ? [.. leases.Select(l => l.Holder)] : [],
@@ -76,6 +81,18 @@ internal sealed class StatusBuilder(
             ApplyPause = ApplyPause.Reason,
             ApplyLacksData = ApplyPause.LacksData,
         };
+    }
+
+    /// <summary>Lists the members anew if a configuration was appended, committed or rolled back.</summary>
+    private void UpdateList()
+    {
+        Configuration committed = MemberList.CommittedOf(core.Configurations, core.Commit);
+        if (!ReferenceEquals(listedNewest, core.Configuration) || !ReferenceEquals(listedCommitted, committed))
+        {
+            listedNewest = core.Configuration;
+            listedCommitted = committed;
+            listed = MemberList.Of(core.Configurations, core.Commit);
+        }
     }
 
     /// <summary>Returns the feature level of the newest committed configuration.</summary>
@@ -138,7 +155,7 @@ internal sealed class StatusBuilder(
         {
             RaftRole.Leader => ReplicaRole.Leader,
             RaftRole.Candidate or RaftRole.PreCandidate when core.Leader.IsNone => ReplicaRole.Candidate,
-            _ => core.Configuration.Find(options.Id)?.Role switch
+            _ => listed.Find(options.Id)?.Role switch
             {
                 MemberRole.Standby or MemberRole.Suspended => ReplicaRole.Standby,
                 MemberRole.Voter => ReplicaRole.Follower,

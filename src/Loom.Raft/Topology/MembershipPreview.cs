@@ -1,3 +1,4 @@
+using Loom.Raft.Consensus.Membership;
 using Loom.Raft.Model;
 using Loom.Raft.Topology;
 
@@ -48,7 +49,10 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
                 )
                 .Select(p => p.Id),
         ];
-        PlannedChange planned = MembershipPlan.UnknownOf(current, change)
+
+        // The leader would first finish a change that is under way.
+        current = JointConsensus.Left(current);
+        PlannedChange planned = MembershipPlan.UnknownOf(status.Listed ?? current, change)
             ?? new MembershipPlan(current, IsInStep) { IsDead = IsDead }
                 .Apply(change)
                 .Prove(current, missing, change.AcceptRisk)

@@ -406,7 +406,7 @@ internal sealed class NodeHost
 
     private static string ReadyLine(LoomStatus status, NodeAddresses addresses)
     {
-        Member? self = status.Configuration.Find(status.Raft.MemberId);
+        Member? self = status.Listed.Find(status.Raft.MemberId);
         int members = status.Configuration.Members.Count;
         int datacenters = status
             .Configuration.Members.Select(m => m.Datacenter)
@@ -417,7 +417,7 @@ internal sealed class NodeHost
             members == 1
                 ? "a cluster of one member"
                 : $"{members} members in {datacenters} datacenter{(datacenters == 1 ? "" : "s")}";
-        string source = status.Configuration.Find(status.Raft.Source)?.Label ?? "no member now";
+        string source = status.Listed.Find(status.Raft.Source)?.Label ?? "no member now";
         string who = status.Raft.IsObserver
             ? $"an observer (fed by {source})"
             : $"{self?.Name} ({role}{PlaceText.In(self?.Datacenter)})";
@@ -445,9 +445,7 @@ internal sealed class NodeHost
         [
             .. status
                 .Raft.Peers.Where(p => !p.Connected)
-                .Select(p =>
-                    status.Configuration.Find(p.Id) is { Name.Length: > 0 } member ? member.Name : p.Id.ToString()
-                )
+                .Select(p => status.Listed.Find(p.Id) is { Name.Length: > 0 } member ? member.Name : p.Id.ToString())
                 .Order(StringComparer.Ordinal),
         ];
         string not = silent.Length == 0 ? "" : $"; not connected: {string.Join(", ", silent)}";

@@ -36,7 +36,7 @@ internal sealed class ClusterEvents : IDisposable
         byte[] request = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(request, since.UtcTicks);
         MemberId self = node.Status.MemberId;
-        IReadOnlyList<Member> members = node.Configuration.Members;
+        IReadOnlyList<Member> members = (node.Status.Listed ?? node.Configuration).Members;
         MemberResponse[] responses = await Task.WhenAll(
                 members
                     .Where(member => member.Id != self)

@@ -40,7 +40,7 @@ internal sealed class EventKeeper : IAsyncDisposable
         changes = new StatusChanges(log, options);
         Cluster = new ClusterEvents(journal, node, options);
         Restore();
-        changes.Tick(node.Status, node.Configuration);
+        TickChanges();
         Save();
         running = Task.Factory.StartNew(
             Run,
@@ -130,11 +130,11 @@ internal sealed class EventKeeper : IAsyncDisposable
         {
             while (!stopping.Wait(PauseNanoseconds))
             {
-                changes.Tick(node.Status, node.Configuration);
+                TickChanges();
                 Save();
             }
 
-            changes.Tick(node.Status, node.Configuration);
+            TickChanges();
             log.LogInformation(JournalEvents.MemberStops, "This member stops");
             Save();
         }
@@ -173,5 +173,11 @@ internal sealed class EventKeeper : IAsyncDisposable
                 );
             }
         }
+    }
+
+    private void TickChanges()
+    {
+        RaftNodeStatus status = node.Status;
+        changes.Tick(status, status.Listed ?? node.Configuration);
     }
 }

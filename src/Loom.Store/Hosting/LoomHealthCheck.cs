@@ -53,7 +53,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request,
 
     private static SortedDictionary<string, object> Data(LoomStatus status)
     {
-        Member? self = status.Configuration.Find(status.Raft.MemberId);
+        Member? self = status.Listed.Find(status.Raft.MemberId);
         return new SortedDictionary<string, object>(StringComparer.Ordinal)
         {
             ["role"] = ReplicaRoleText.Of(status.Raft.Role),

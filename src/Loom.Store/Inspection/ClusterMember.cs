@@ -1,8 +1,16 @@
+using Loom.Raft;
+using Loom.Raft.Model;
+
 namespace Loom.Store.Inspection;
 
 /// <summary>A member of the configuration, as the reporting member knows it.</summary>
 internal sealed record ClusterMember
 {
+    /// <summary>The values of <see cref="Change"/>.</summary>
+    public const string Leaving = "leaving",
+        LosingVote = "losing its vote",
+        GainingVote = "gaining a vote";
+
     public ulong Id { get; set; }
 
     /// <summary>The member's name. It is empty if the member was added without one, and has not started yet.</summary>
@@ -15,6 +23,9 @@ internal sealed record ClusterMember
 
     /// <summary>Whether this voter is a standby to which the autopilot has lent a vote during a failure.</summary>
     public bool IsStandIn { get; set; }
+
+    /// <summary>What a change that is not committed yet does to this member, or null if it does nothing.</summary>
+    public string? Change { get; set; }
 
     public IReadOnlyList<string> PeerUrls { get; set; } = [];
 
@@ -57,4 +68,14 @@ internal sealed record ClusterMember
     /// itself.
     /// </summary>
     public bool HoldsReadLease { get; set; }
+
+    /// <summary>Returns the <see cref="Change"/> of a listed member.</summary>
+    public static string? ChangeOf(Member member) =>
+        member.Transition switch
+        {
+            MemberTransition.Leaves => Leaving,
+            MemberTransition.LosesVote => LosingVote,
+            MemberTransition.GainsVote => GainingVote,
+            _ => null,
+        };
 }

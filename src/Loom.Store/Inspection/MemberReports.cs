@@ -18,7 +18,7 @@ internal static class MemberReports
     public static MemberReport Of(LoomStatus status, LoadReport load, IClientPort? port)
     {
         RaftNodeStatus raft = status.Raft;
-        Configuration cluster = status.Configuration;
+        Configuration cluster = status.Listed;
         return new MemberReport
         {
             ClusterId = raft.ClusterId,
@@ -104,6 +104,7 @@ internal static class MemberReports
             Datacenter = member.Datacenter,
             Role = member.Role.ToString().ToLowerInvariant(),
             IsStandIn = member.IsStandIn,
+            Change = ClusterMember.ChangeOf(member),
             PeerUrls = member.PeerUrls,
             ClientUrls = port?.UrlsOf(member, raft) ?? member.ClientUrls,
             Connected = self || peer is { Connected: true },

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Model;
 
 namespace Loom.Administration;
 
@@ -23,6 +24,12 @@ public sealed record LoomMember
     /// </summary>
     public required MemberRole Role { get; init; }
 
+    /// <summary>
+    /// Whether a change that removes this member, or takes its vote, is not committed yet. The cluster may need the
+    /// member to finish that change, so keep it running.
+    /// </summary>
+    public bool IsLeaving { get; init; }
+
     /// <summary>Where the other members reach this one, such as <c>http://10.0.0.1:2380</c>.</summary>
     public required IReadOnlyList<string> PeerUrls { get; init; }
 
@@ -39,6 +46,7 @@ public sealed record LoomMember
             Name = member.Name,
             Datacenter = member.Datacenter,
             Role = member.Role,
+            IsLeaving = member.Transition is MemberTransition.Leaves or MemberTransition.LosesVote,
             PeerUrls = member.PeerUrls,
             ClientUrls = member.ClientUrls,
         };

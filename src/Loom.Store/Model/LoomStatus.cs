@@ -18,6 +18,7 @@ public sealed record LoomStatus
     {
         Raft = raft;
         Configuration = configuration;
+        Listed = raft.Listed ?? configuration;
         ClusterId = raft.ClusterId;
         MemberId = raft.MemberId;
         Role = raft.Role;
@@ -202,8 +203,11 @@ public sealed record LoomStatus
     /// <summary>The members, datacenters and roles that this replica currently uses.</summary>
     internal Configuration Configuration { get; init; }
 
+    /// <inheritdoc cref="RaftNodeStatus.Listed"/>
+    internal Configuration Listed { get; init; }
+
     /// <summary>The damaged records of this replica.</summary>
     internal DamageReport Damage { get; init; } = DamageReport.None;
 
-    private LoomMember? Find(MemberId id) => Configuration.Find(id) is { } member ? LoomMember.Of(member) : null;
+    private LoomMember? Find(MemberId id) => Listed.Find(id) is { } member ? LoomMember.Of(member) : null;
 }

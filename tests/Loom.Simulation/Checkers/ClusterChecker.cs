@@ -132,6 +132,7 @@ internal sealed class ClusterChecker(Scheduler scheduler, double fastestSpeed, l
         member.ClusterTime = view.IsLeader ? view.ClusterTime : 0;
         ObserveCommit(member);
         ObserveApplied(member);
+        ObserveList(member);
         member.ConfigurationBefore = view.ConfigurationIndex;
     }
 
@@ -177,6 +178,38 @@ internal sealed class ClusterChecker(Scheduler scheduler, double fastestSpeed, l
                 "change-too-early",
                 $"n{view.Number} appends a configuration at {newest} in term {view.Term}; that of {member.Configurations[^2]} is the one before, and {view.Commit} of term {member.Terms[(int)view.Commit]} is committed (E4)"
             );
+        }
+    }
+
+    /// <summary>
+    /// E17: the newest committed configuration says whose votes may still be needed. A member that has it must list them
+    /// all as voters, whatever follows in its log.
+    /// </summary>
+    private void ObserveList(MemberMemory member)
+    {
+        IMemberView view = member.View;
+        (long index, Configuration committed) = Membership.Newest;
+        bool isChanging = committed.IsJoint || view.ConfigurationIndex > index;
+        if (
+            !isChanging
+            || !view.Configurations.Any(at =>
+                at.Index == index && ConfigurationCodec.AreEqual(at.Configuration, committed)
+            )
+        )
+        {
+            return;
+        }
+
+        Configuration listed = MemberList.Of(view.Configurations, view.Commit);
+        foreach (MemberId voter in committed.Voters.Union(committed.OutgoingVoters))
+        {
+            if (listed.Find(voter)?.Role != MemberRole.Voter)
+            {
+                throw new SimulationFailure(
+                    "gone-too-early",
+                    $"n{view.Number} no longer lists {voter} as a voter, which it is in the configuration of {index}, the last that was committed (E17)"
+                );
+            }
         }
     }
 

@@ -46,7 +46,12 @@ export const overview = ({ span }, draw) => {
 };
 
 export const stateBadge = (member) => badge(member.tone, member.state);
-export const roleBadge = (member) => (member.leads ? badge("lead", "leader") : member.role);
+export const roleBadge = (member) =>
+  member.change
+    ? badge("warn", `${member.leads ? "leader" : member.role}, ${member.change}`)
+    : member.leads
+      ? badge("lead", "leader")
+      : member.role;
 const observersOf = (members) => members.reduce((all, { report }) => all + (report?.observers ?? 0), 0);
 
 function verdict({ verdict: { tone, headline, details }, findings, leader, observer }) {

@@ -40,12 +40,13 @@ internal static class JointConsensus
             : wanted with
             {
                 OutgoingVoters = [.. current.Voters],
+                Removed = [.. current.Members.Where(member => wanted.Find(member.Id) is null)],
             };
 
     /// <summary>
     /// Returns the final configuration that a joint one leads to. The leaving voters have no part in it.
     /// </summary>
-    public static Configuration Left(Configuration joint) => joint with { OutgoingVoters = [] };
+    public static Configuration Left(Configuration joint) => joint with { OutgoingVoters = [], Removed = [] };
 
     /// <summary>
     /// Returns whether this configuration could commit an entry if all its members were up. It could not without

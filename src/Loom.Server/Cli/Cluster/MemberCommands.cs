@@ -42,6 +42,13 @@ internal static class MemberCommands
         {
             MemberReport status = await ReportCalls.FirstAsync(session);
             MemberTable.Write(session.Data, status.Members);
+            foreach (ClusterMember member in status.Members.Where(one => one.Change is not null))
+            {
+                session.Note(
+                    $"note: {MemberTable.NameOf(member)} is {member.Change}; keep it running until that change is committed"
+                );
+            }
+
             return ExitCode.Ok;
         });
     }
@@ -122,7 +129,10 @@ internal static class MemberCommands
                 // If the old voter is dead, the autopilot may have been faster than the operator. The promotion then
                 // makes the lent vote permanent.
                 bool hasLentVote = next.IsStandIn && leaving.Role == "suspended";
-                if (next.Role == "voter" && !hasLentVote)
+                bool isUnderWay =
+                    leaving.Change == ClusterMember.Leaving
+                    || (leaving.Change == ClusterMember.LosingVote && next.Change == ClusterMember.GainingVote);
+                if (next.Role == "voter" && !hasLentVote && !isUnderWay)
                 {
                     // Promoting a voter would change nothing, and all that remained would be a removal that the user
                     // did not ask for.

@@ -9,5 +9,6 @@ internal sealed record MemberOutput(
     string Datacenter,
     string Role,
     IEnumerable<string> PeerUrls,
-    IEnumerable<string> ClientUrls
+    IEnumerable<string> ClientUrls,
+    string? Change
 ) : IJsonOutput;

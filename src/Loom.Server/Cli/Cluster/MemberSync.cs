@@ -65,7 +65,7 @@ internal static class MemberSync
                 PeerUrls = { one.PeerUrls },
             },
             .. leaving
-                .Where(m => m.Role == "voter")
+                .Where(m => m is { Role: "voter", Change: not (ClusterMember.Leaving or ClusterMember.LosingVote) })
                 .Select(voter => new MemberChange { Kind = "promote", Id = Successor(voter, spare).Id }),
             .. leaving.Select(member => new MemberChange { Kind = "remove", Id = member.Id }),
         ];

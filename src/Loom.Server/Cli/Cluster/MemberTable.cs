@@ -16,7 +16,8 @@ internal static class MemberTable
                 member.Datacenter,
                 member.Role,
                 member.PeerUrls,
-                member.ClientUrls
+                member.ClientUrls,
+                member.Change
             ),
             "members",
             ["ID", "NAME", "DATACENTER", "ROLE", "PEER URLS", "CLIENT URLS"],

@@ -96,7 +96,12 @@ internal sealed class MemberWait(CommandSession session, string name)
 
         target ??= view.CommitIndex;
         MemberReport? own = await ReportCalls.OwnAsync(member, view, session);
-        if (own is null && leader is null && member is { Role: "voter", Missing: false } && named.Length == 1)
+        if (
+            own is null
+            && leader is null
+            && member is { Role: "voter", Missing: false, Change: null }
+            && named.Length == 1
+        )
         {
             // Neither the member nor the leader has a client port. But the leader tells the others which voters are
             // behind, and this one is not.
@@ -122,7 +127,8 @@ internal sealed class MemberWait(CommandSession session, string name)
         // If the member has no client port, use what the leader knows to be on its disk.
         long reached = own?.AppliedIndex ?? member.MatchIndex;
         return reached < target ? Show("it catches up", (double)reached / target, $"{reached} of {target} entries")
-            : isReplacing || member.Role is "joining" or "suspended" ? Show("it waits for its role")
+            : isReplacing || member.Change is not null || member.Role is "joining" or "suspended"
+                ? Show("it waits for its role")
             : member;
     }
 

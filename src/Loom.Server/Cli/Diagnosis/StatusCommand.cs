@@ -59,7 +59,7 @@ internal static class StatusCommand
                         [
                             r.Member.Datacenter,
                             r.Member.Name,
-                            Role(r, survey, session),
+                            Role(r, survey, session) + (r.Member.Change is { } change ? $", {change}" : ""),
                             Number(r.Own?.Term),
                             Number(r.Own?.AppliedIndex),
                             Number(r.Own is null ? null : Lag(r, committed)),
@@ -217,6 +217,7 @@ internal static class StatusCommand
             row.Member.Name,
             row.Member.Datacenter,
             row.Member.Role,
+            row.Member.Change,
             Reachable: own is not null,
             survey.IsHeard(row),
             State: Role(row, survey, session),

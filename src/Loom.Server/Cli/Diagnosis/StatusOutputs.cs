@@ -48,6 +48,7 @@ internal sealed record StatusRowOutput(
     string Name,
     string Datacenter,
     string Role,
+    string? Change,
     bool Reachable,
     bool HeardByPeers,
     string State,
