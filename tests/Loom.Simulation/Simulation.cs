@@ -122,6 +122,12 @@ internal sealed class Simulation
             Demand(Present(), "everybody");
         }
 
+        if (seed >= Swarm.FirstWithNarrowLinks)
+        {
+            new NarrowLinks(cluster, new SimRandom(seed).Split("narrow links")).Demand(Present());
+            Demand(Present(), "everybody");
+        }
+
         Settlement settlement = new(cluster);
         if (settlement.IsExpected)
         {

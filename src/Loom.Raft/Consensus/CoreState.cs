@@ -65,6 +65,11 @@ internal sealed class CoreState(
     public long LeaderHeardAt { get; set; }
 
     /// <summary>
+    /// The time until which this member reports its links as slow, because they were too narrow when it led (rule E8).
+    /// </summary>
+    public long SlowLinksUntil { get; set; } = long.MinValue;
+
+    /// <summary>
     /// The members that the leader cannot count on, as the leader last reported them (<see cref="MissingMembers"/>).
     /// </summary>
     public VoterBits Missing { get; set; }

@@ -75,5 +75,24 @@ internal sealed record FailoverPlan(ulong Predecessors, long FalseSilence);
 /// The leader ranks its possible successors by it.
 /// </summary>
 /// <param name="SuspicionTimeout">The silence after which the member would suspect the leader, in nanoseconds.</param>
-/// <param name="RoundTrip">The member's <see cref="QuorumRoundTrip"/>, in nanoseconds.</param>
-internal sealed record FailoverReport(long SuspicionTimeout, long RoundTrip);
+/// <param name="RoundTrip">The member's <see cref="QuorumRoundTrip"/>, in nanoseconds. It is at least the
+/// election timeout if the member has lately stepped down because of its links.</param>
+internal sealed record FailoverReport(long SuspicionTimeout, long RoundTrip)
+{
+    /// <summary>
+    /// How long a member reports its links as slow after they were too narrow for it to lead, in ns. The pings of a
+    /// follower cannot show that, because its links carry little. So if all links are narrow, each voter tries once in
+    /// this time, and the last one stays.
+    /// </summary>
+    public const long SlowLinksFor = 600_000_000_000;
+
+    public static FailoverReport Of(CoreState state)
+    {
+        long least = state.Now < state.SlowLinksUntil ? state.ElectionTimeout : 0;
+        return new FailoverReport(state.Suspicions.Timeout, Math.Max(QuorumRoundTrip.Of(state), least));
+    }
+
+    /// <summary>Returns whether the member's links are known to be too slow for a leader.</summary>
+    public bool HasSlowLinks(long electionTimeout) =>
+        RoundTrip >= electionTimeout && RoundTrip != QuorumRoundTrip.Unknown;
+}

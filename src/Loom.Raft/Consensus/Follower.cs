@@ -436,9 +436,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
                 LacksState = state.Inputs.LacksState,
                 ConnectedBits = state.Inputs.Hears,
                 PromiseDuration = heartbeat.PromiseDuration,
-                Report = heartbeat.Plan is null
-                    ? null
-                    : new FailoverReport(state.Suspicions.Timeout, QuorumRoundTrip.Of(state)),
+                Report = heartbeat.Plan is null ? null : FailoverReport.Of(state),
             }
         );
 

@@ -106,6 +106,15 @@ internal sealed class Leader
     /// <summary>Who would take over if this leader died, and how soon. It is renewed at each heartbeat.</summary>
     public FailoverEstimate? NextFailover { get; private set; }
 
+    /// <inheritdoc cref="RaftCore.SuccessorCommitTime"/>
+    public long? SuccessorCommitTime =>
+        successors.BestRoundTrip() is { } roundTrip && contact.IsCongested(roundTrip)
+            ? roundTrip + state.FlushTime
+            : null;
+
+    /// <inheritdoc cref="RaftCore.UncommittedBytes"/>
+    public long UncommittedBytes => budget.UncommittedBytes;
+
     /// <summary>What the leader knows of each member, itself included, by position in the configuration.</summary>
     public ReadOnlySpan<Progress> Members => replicator.Members;
 
@@ -362,6 +371,23 @@ internal sealed class Leader
         {
             member.ProbeAgain();
         }
+    }
+
+    /// <summary>
+    /// Returns whether this leader may step down because its links are too narrow. If so, it reports them as slow for a
+    /// while, so that no leader makes way for it (rule E8).
+    /// </summary>
+    public bool TryResignForNarrowLinks()
+    {
+        // The longest log may have won this member another term. If a second voter has failed too, all links may be narrow.
+        bool isHopeless = state.Now < state.SlowLinksUntil && successors.AnyHasSlowLinks;
+        if (isHopeless || !contact.TryResign())
+        {
+            return false;
+        }
+
+        state.SlowLinksUntil = state.Now + FailoverReport.SlowLinksFor;
+        return true;
     }
 
     /// <inheritdoc cref="LeadershipTransfer.Begin"/>

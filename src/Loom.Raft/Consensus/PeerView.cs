@@ -47,6 +47,9 @@ internal readonly record struct PeerView(
     /// </summary>
     public ulong Hears { get; init; }
 
+    /// <inheritdoc cref="Progress.Report"/>
+    public FailoverReport? Report { get; init; }
+
     public static PeerView Of(Progress member) =>
         new(
             member.Id,
@@ -63,5 +66,6 @@ internal readonly record struct PeerView(
             IsMissing = member.IsMissing,
             StalledFor = member.StalledFor,
             Hears = member.Hears,
+            Report = member.Report,
         };
 }

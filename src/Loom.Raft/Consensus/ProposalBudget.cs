@@ -16,6 +16,8 @@ internal sealed class ProposalBudget(long limit)
     private long uncommittedBytes;
     private long unappliedBytes;
 
+    public long UncommittedBytes => uncommittedBytes;
+
     public static long CostOf(int bodyLength) => bodyLength + EntryOverhead;
 
     /// <summary>

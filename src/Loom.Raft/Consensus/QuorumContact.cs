@@ -28,6 +28,9 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
 
     private const long Minute = 60_000_000_000;
 
+    /// <summary>How long the newest confirmed round of heartbeats took, and the quickest one of this term, in ns.</summary>
+    private long roundTime;
+    private long leastRoundTime;
     private long heardAt;
     private long resignedAt;
     private int resignations;
@@ -55,6 +58,8 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
         Heard(state.Now);
         Deadline = state.Now + state.ElectionTimeout + 1;
         stalls = 0;
+        roundTime = 0;
+        leastRoundTime = long.MaxValue;
     }
 
     /// <summary>
@@ -78,9 +83,25 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
             return false;
         }
 
+        if (rounds.Age(rounds.Confirmed, state.Now) is >= 0 and long age)
+        {
+            roundTime = age;
+            leastRoundTime = Math.Min(leastRoundTime, age);
+        }
+
         state.ClusterTime.Confirmed(state.Now);
         Heard(Math.Max(heardAt, replicator.HeardReached()));
         return true;
+    }
+
+    /// <summary>
+    /// Returns whether heartbeats queue on the way to a quorum for clearly longer than this round trip of another voter.
+    /// They need no flush, so slow disks do not delay them. The distance does not count, because it is in every round.
+    /// </summary>
+    public bool IsCongested(long otherRoundTrip)
+    {
+        long current = Math.Max(roundTime, rounds.Age(rounds.Confirmed + 1, state.Now));
+        return current - leastRoundTime > otherRoundTrip + MinStall;
     }
 
     /// <summary>

@@ -129,6 +129,15 @@ internal sealed class RaftCore
     /// </summary>
     public FailoverEstimate? NextFailover => state.Role == RaftRole.Leader ? leader.NextFailover : null;
 
+    /// <summary>
+    /// How long a commit would take under the best successor of this leader, in ns. It is null unless messages queue on
+    /// this leader's links now, and the other voters could do without it (rule E8).
+    /// </summary>
+    public long? SuccessorCommitTime => state.Role == RaftRole.Leader ? leader.SuccessorCommitTime : null;
+
+    /// <summary>The bytes of the proposals that this leader has appended and not committed.</summary>
+    public long UncommittedBytes => leader.UncommittedBytes;
+
     /// <summary>The highest index that this member knows to be committed.</summary>
     public long Commit => state.Commit;
 
@@ -360,6 +369,13 @@ internal sealed class RaftCore
                 if (leads)
                 {
                     leader.AppendNoOp();
+                }
+
+                break;
+            case ResignForLinks:
+                if (leads && leader.TryResignForNarrowLinks())
+                {
+                    roles.StepDown();
                 }
 
                 break;

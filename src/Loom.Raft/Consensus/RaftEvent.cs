@@ -95,6 +95,14 @@ internal sealed record InstallSnapshot(
     long SourceTerm
 ) : RaftEvent;
 
+/// <summary>
+/// Asks the leader to step down, because its links hold up its commits (rule E8). It refuses if it has done so too often.
+/// </summary>
+internal sealed record ResignForLinks : RaftEvent
+{
+    public static readonly ResignForLinks Instance = new();
+}
+
 /// <summary>Asks the leader to append an empty entry. Any other member ignores it.</summary>
 internal sealed record AppendNoOp : RaftEvent
 {

@@ -10,6 +10,7 @@ namespace Loom.Raft.Consensus;
 /// <list type="number">
 /// <item>A healthy voter comes before one that is silent or behind, cannot serve its data (as while it installs a
 /// snapshot), or is being removed from the voters.</item>
+/// <item>A voter that has lately stepped down because of its links comes after the others.</item>
 /// <item>A voter in another datacenter comes before one beside the leader. That one may die with the leader, and all
 /// after it would wait for it in vain.</item>
 /// <item>The datacenters that the operator prefers come first, in the given order.</item>
@@ -34,6 +35,30 @@ internal sealed class Successors(CoreState state)
     /// </summary>
     public bool HaveBetterLinks =>
         order is [{ LacksState: false } first, ..] && IsNearer(first, first.RoundTripNanoseconds);
+
+    /// <summary>True if another voter reports that its links are too slow for a leader (rule E8).</summary>
+    public bool AnyHasSlowLinks => order.Exists(HasSlowLinks);
+
+    /// <summary>
+    /// Returns the shortest round trip to a quorum that a possible successor reports, in ns. Returns null if there is no
+    /// such voter with quick links, or if the voters that this leader hears are no quorum without it.
+    /// </summary>
+    public long? BestRoundTrip()
+    {
+        Span<long> heard = stackalloc long[state.Quorum.Count];
+        long best = long.MaxValue;
+        foreach (Progress voter in order)
+        {
+            bool isHeard = state.Now - voter.LastHeard < state.ElectionTimeout && voter.SuspectedAt == long.MaxValue;
+            if (isHeard && state.Quorum.PositionOf(voter.Id) is >= 0 and var position)
+            {
+                heard[position] = 1;
+                best = voter is { LacksState: false, Report: { } report } ? Math.Min(best, report.RoundTrip) : best;
+            }
+        }
+
+        return best < state.ElectionTimeout && state.Quorum.Reached(heard) > 0 ? best : null;
+    }
 
     /// <summary>
     /// Updates the order in which the voters should campaign if this leader dies, from what the leader now knows of
@@ -117,6 +142,8 @@ internal sealed class Successors(CoreState state)
         );
     }
 
+    private bool HasSlowLinks(Progress voter) => voter.Report?.HasSlowLinks(state.ElectionTimeout) == true;
+
     private bool IsOtherVoter(Progress member) =>
         member.Id != state.Self && state.Quorum.IsVoter(state.Quorum.PositionOf(member.Id));
 
@@ -130,16 +157,20 @@ internal sealed class Successors(CoreState state)
         member.Report?.RoundTrip < roundTrip - (roundTrip / 4) - MinGain;
 
     /// <summary>
-    /// Returns the three criteria by which a voter is ranked first as the leader's successor: whether it is unfit to
-    /// lead, whether it is in the leader's datacenter, and its datacenter's position in <paramref name="preferred"/>.
-    /// The smaller tuple ranks higher.
+    /// Returns the criteria by which a voter is ranked first as the leader's successor: whether it is unfit to lead,
+    /// whether its links are slow, whether it is in the leader's datacenter, and its datacenter's position in
+    /// <paramref name="preferred"/>. The smaller tuple ranks higher.
     /// </summary>
-    private (bool IsUnfit, bool IsBesideLeader, int Preference) ClassOf(Progress voter, IReadOnlyList<string> preferred)
+    private (bool IsUnfit, bool IsSlow, bool IsBesideLeader, int Preference) ClassOf(
+        Progress voter,
+        IReadOnlyList<string> preferred
+    )
     {
         Configuration members = state.Quorum.Configuration;
         Member? member = members.Find(voter.Id);
         return (
             voter.IsMissing || voter.LacksState || member?.Role != MemberRole.Voter,
+            HasSlowLinks(voter),
             member?.Datacenter == members.Find(state.Self)?.Datacenter,
             preferred.TakeWhile(datacenter => datacenter != member?.Datacenter).Count()
         );

@@ -107,6 +107,10 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
             running.Load.Queued(at);
         }
         running.Peers.Transport.Send(effects.Control);
+        if (effects.HasResigned)
+        {
+            Resigned();
+        }
         foreach (ForwardMessage message in effects.Forward)
         {
             running.Peers.Transport.Send(message);
@@ -205,6 +209,16 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         {
             log.LogInformation(RaftEvents.ResumedWithSpace, "The {What} goes on: there is space", what);
         }
+    }
+
+    /// <summary>Drops what this former leader has not sent yet, so that the others notice at once that it has gone.</summary>
+    private void Resigned()
+    {
+        running.Peers.Transport.ResetControlChannels();
+        log.LogWarning(
+            RaftEvents.LeaderUnfit,
+            "This leader steps down, because writes pile up on its links to the other members. Check the bandwidth out of its datacenter, and the load of this machine. If the next leader says the same, more is written than the links carry"
+        );
     }
 
     /// <summary>

@@ -4,24 +4,23 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Transfers leadership to another voter when this leader's own disk, applier or state is in trouble (rules E8 and N3).
+/// Makes way for another leader when this one's own disk, links, applier or state is in trouble (rules E8 and N3).
 /// </summary>
 /// <remarks>
-/// <para>A leader whose flush hangs still sends heartbeats, so no election replaces it. The others can still commit,
-/// but it applies nothing, and in the end it refuses every write of the cluster. So the leader transfers leadership in
-/// four cases:</para>
+/// <para>Such a leader still sends heartbeats, so no election replaces it, while it slows or stops every write of the
+/// cluster. So it gives up leadership in three cases:</para>
 /// <list type="number">
-/// <item>Its flush has hung for half an election timeout, and an entry has waited for it four times as long as the
-/// others took to commit it. If all disks are about equally slow, no other leader would be better, and leadership
-/// stays.</item>
-/// <item>Its flushes have been four times slower than the quorum's for five seconds.</item>
+/// <item>Its writes take much longer than they would under another leader (<see cref="CommitPace"/>).</item>
 /// <item>Its applier has been stuck for ten seconds.</item>
-/// <item>Its state was found to be wrong (rule S5). Then it transfers at once.</item>
+/// <item>Its state was found to be wrong (rule S5).</item>
 /// </list>
+/// <para>It transfers leadership, unless its links are the trouble. A transfer must first send the whole log over those
+/// links, so the leader then steps down, and the others elect its successor.</para>
 /// </remarks>
 internal sealed class LeaderHealth(
     ReplicaOptions options,
     RaftCore core,
+    ConsensusDriver consensus,
     IReplicaLog log,
     ApplyQueue applyQueue,
     StateExchange exchange,
@@ -34,45 +33,49 @@ internal sealed class LeaderHealth(
     /// </summary>
     private const long MaxApplyStall = 10_000_000_000;
 
-    private readonly StallDetector flush = new(options.ElectionTimeout / 2);
     private readonly StallDetector apply = new(MaxApplyStall);
-    private readonly FlushPace pace = new();
+    private readonly CommitPace pace = new(core, log, options.ElectionTimeout);
     private long askAgainAt;
 
     /// <summary>The time at which <see cref="Check"/> must be called at the latest, in ns.</summary>
     public long NextTick { get; private set; } = long.MaxValue;
 
-    /// <summary>Starts a transfer of leadership if this leader is unfit. Call it after every step.</summary>
+    /// <summary>Gives up leadership if this leader is unfit. Call it after every step.</summary>
     public void Check(long now)
     {
-        if (!MustHandOver(now))
+        Bottleneck bottleneck = pace.Judge(now);
+        if (bottleneck == Bottleneck.Link)
+        {
+            Resign(now);
+        }
+
+        if (!MustHandOver(now, isDiskSlow: bottleneck == Bottleneck.Disk))
         {
             return;
         }
         effects.Unfit |= transfers.TryHandOver(now);
     }
 
+    private void Resign(long now)
+    {
+        consensus.Step(now, ResignForLinks.Instance);
+        effects.HasResigned = core.Role != RaftRole.Leader;
+    }
+
     /// <summary>
     /// Returns whether to start a transfer of leadership now, because this leader's disk, applier or state is in
     /// trouble. A transfer may fail, so it returns true again after two election timeouts.
     /// </summary>
-    private bool MustHandOver(long now)
+    private bool MustHandOver(long now, bool isDiskSlow)
     {
-        flush.Tick(now, log.WriteSequence, log.DurableSequence);
         apply.Tick(now, applyQueue.HandedOver, applyQueue.Applied);
         NextTick = long.MaxValue;
         if (core.Role != RaftRole.Leader)
         {
-            pace.Clear();
             return false;
         }
 
-        if (
-            exchange.IsQuarantined
-            || pace.IsSlow(now, log.LastIndex, core.Commit, log.DurableIndex)
-            || (flush.IsOverdue(now) && pace.IsFarBehind(now))
-            || apply.IsOverdue(now)
-        )
+        if (exchange.IsQuarantined || isDiskSlow || apply.IsOverdue(now))
         {
             bool ask = now >= askAgainAt && !core.Transferring;
             if (ask)
@@ -85,7 +88,7 @@ internal sealed class LeaderHealth(
         }
 
         // An overdue flush needs no timer while the others are not far ahead, because each heartbeat brings a step.
-        NextTick = Math.Min(After(flush.Deadline, now), After(apply.Deadline, now));
+        NextTick = Math.Min(After(pace.Deadline, now), After(apply.Deadline, now));
         return false;
     }
 

@@ -119,7 +119,7 @@ internal sealed class ReplicaCore
             effects.Forward
         );
         Lease = new LeaseReads(options, core, consensus, log, applyQueue, gate);
-        leaderHealth = new LeaderHealth(options, core, log, applyQueue, exchange, transfers, effects);
+        leaderHealth = new LeaderHealth(options, core, consensus, log, applyQueue, exchange, transfers, effects);
         writeHealth = new WriteHealth(options, core, log, proposer);
         status = new StatusBuilder(options, core, log, gate, applyQueue, exchange, checkpoints, effects);
         log.AdvanceApplied(opened.Index);

@@ -84,6 +84,12 @@ internal sealed class ReplicaEffects
     public bool Unfit { get; set; }
 
     /// <summary>
+    /// True if this leader has stepped down because its links are too narrow (rule E8). The driver must then reset its
+    /// control connections. Until the appends that wait there have arrived, the followers would hear a leader.
+    /// </summary>
+    public bool HasResigned { get; set; }
+
+    /// <summary>
     /// The error that has stopped this replica, or null. Once set it stays, and the replica sends, writes and
     /// acknowledges nothing more (rules L1 and L10, decision 0030).
     /// </summary>
@@ -113,6 +119,7 @@ internal sealed class ReplicaEffects
         AcceptedRisk = null;
         StatusChanged = false;
         Unfit = false;
+        HasResigned = false;
     }
 }
 

@@ -269,6 +269,7 @@ internal sealed class LeaderPlacement(
         && members.IsWell(id)
         && members.UnheardFor(id) < electionTimeout
         && members.HasCaughtUp(id)
+        && !members.Peers.Any(peer => peer.Id == id && peer.Report?.HasSlowLinks(electionTimeout) == true)
         && current.Find(id) is { Role: MemberRole.Voter } voter
             ? voter
             : null;

@@ -167,6 +167,15 @@ internal sealed class PeerTransport : IDisposable
     /// <summary>Closes the connections with a peer, so that it must pass the handshake again.</summary>
     public void HangUp(MemberId peer) => Find(peer)?.HangUp();
 
+    /// <summary>Discards the consensus messages that are not sent yet, by resetting their connections (rule E8).</summary>
+    public void ResetControlChannels()
+    {
+        foreach (Peer peer in peers)
+        {
+            peer.Channel(ChannelKind.Control).Reset();
+        }
+    }
+
     /// <summary>
     /// Closes the port and all connections, without waiting for their threads. It may be called more than once.
     /// </summary>

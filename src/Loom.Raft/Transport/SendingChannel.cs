@@ -172,6 +172,26 @@ internal sealed class SendingChannel : IDisposable
     }
 
     /// <summary>
+    /// Ends the connection, and discards what waits in the socket's buffer. An orderly close would first send all of it.
+    /// </summary>
+    public void Reset()
+    {
+        lock (socketGate)
+        {
+            try
+            {
+                socket?.LingerState = new LingerOption(enable: true, seconds: 0);
+            }
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
+            {
+                // The connection has already ended.
+            }
+            PeerDial.HangUp(socket);
+        }
+        signal.Set();
+    }
+
+    /// <summary>
     /// Stops the channel. Its thread ends within the handshake limit, and <see cref="Join"/> waits for that.
     /// </summary>
     public void Dispose()

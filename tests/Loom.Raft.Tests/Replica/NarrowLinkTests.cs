@@ -7,7 +7,8 @@ namespace Loom.Raft.Tests.Replica;
 
 /// <summary>
 /// A large entry travels in chunks over a slow link, and the heartbeats wait behind it in the socket's buffer (P5). The
-/// settings are the defaults. All times are ms of a virtual clock.
+/// leader steps down only if writes pile up there (E8). The settings are the defaults.
+/// All times are ms of a virtual clock.
 /// </summary>
 [TestFixture]
 public sealed class NarrowLinkTests
@@ -112,6 +113,87 @@ public sealed class NarrowLinkTests
         follower.Handle(new PeerMessage(ofNewTerm), new PeerHeard(leader.Id));
 
         Assert.That(sent.OfType<HeartbeatResponse>().Select(one => one.Term), Does.Contain(ofNewTerm.Term));
+    }
+
+    [Test]
+    public void A_leader_on_whose_links_writes_pile_up_steps_down_and_is_no_successor_afterwards()
+    {
+        long began = cluster.Now;
+        DelayLeader(() => 2 * (cluster.Now - began));
+
+        Assert.That(WriteWhileLeading(10_000), Is.InRange(1000, 2000));
+
+        cluster.Delay = (_, _) => Millisecond;
+        cluster.Run(10_000);
+        List<PeerView> peers = [];
+        cluster.Leader!.Replica.Core.Peers(peers);
+        Assert.That(
+            peers.Where(peer => peer.Report!.HasSlowLinks(1000 * Millisecond)).Select(peer => peer.Id),
+            Is.EqualTo([leader.Id])
+        );
+        Assert.That(cluster.Leader.Replica.Core.NextFailover?.Successor, Is.Not.Null.And.Not.EqualTo(leader.Id));
+    }
+
+    /// <summary>Callers that wait for their writes keep the backlog from growing. It was there from the start.</summary>
+    [Test]
+    public void A_leader_whose_commits_stay_late_steps_down_after_five_seconds_of_that()
+    {
+        DelayLeader(() => 1100 * Millisecond);
+        Burst(100);
+
+        Assert.That(WriteWhileLeading(15_000), Is.InRange(5000, 9000));
+    }
+
+    [Test]
+    public void A_burst_with_small_writes_behind_it_moves_no_leader([Values(1500, 6000)] int travelTime)
+    {
+        long arrival = cluster.Now + (travelTime * Millisecond);
+        DelayLeader(() => arrival - cluster.Now);
+        Burst(600);
+
+        Assert.That(WriteWhileLeading(15_000), Is.AtLeast(15_000));
+    }
+
+    [Test]
+    public void A_leader_that_the_quorum_needs_stays_behind_its_narrow_links()
+    {
+        cluster.Kill(Followers[0]);
+        long began = cluster.Now;
+        DelayLeader(() => 2 * (cluster.Now - began));
+
+        Assert.That(WriteWhileLeading(10_000), Is.AtLeast(10_000));
+    }
+
+    [Test]
+    public void Writes_that_pile_up_before_the_disks_of_the_followers_move_no_leader()
+    {
+        Array.ForEach(Followers, node => node.HoldDisk = true);
+
+        Assert.That(WriteWhileLeading(10_000), Is.AtLeast(10_000));
+    }
+
+    private void DelayLeader(Func<long> delay) =>
+        cluster.Delay = (from, _) => from == leader.Number ? Math.Max(Millisecond, delay()) : Millisecond;
+
+    private void Burst(int writes)
+    {
+        for (int i = 0; i < writes; i++)
+        {
+            _ = leader.Propose(leader.Proposals.Count + 1);
+        }
+    }
+
+    /// <summary>Writes once for each chunk, until the leader steps down or the time is over. Returns how long that was.</summary>
+    private int WriteWhileLeading(int duration)
+    {
+        int time = 0;
+        for (; time < duration && leader.Replica.Core.Role == RaftRole.Leader; time += ChunkTime)
+        {
+            Burst(1);
+            DeliverChunks(ChunkTime, [.. Followers.Where(node => node.Alive)]);
+        }
+
+        return time;
     }
 
     /// <summary>Lets no whole message reach a member, and returns the list of all that members send from now on.</summary>

@@ -27,6 +27,7 @@ public sealed class LeaderPlacementTests
     private long now;
     private ulong hears;
     private ulong connected;
+    private FailoverReport? report;
 
     [SetUp]
     public void AllIsWell()
@@ -34,6 +35,7 @@ public sealed class LeaderPlacementTests
         now = 1000 * Second;
         members = new MemberHealth();
         writes.Clear();
+        report = null;
         hears = connected = All;
         peers[2] = (now, All);
         peers[3] = (now, All);
@@ -48,6 +50,17 @@ public sealed class LeaderPlacementTests
     {
         LeaderPlacement placement = new(["south", "east"], 60 * Second, Second, members);
         Assert.That(After(placement, 60), Is.Null);
+        Assert.That(After(placement, 1)?.Target.Value, Is.EqualTo(3));
+    }
+
+    [Test]
+    public void A_preferred_voter_does_not_lead_while_it_reports_slow_links()
+    {
+        LeaderPlacement placement = new(["south", "east"], 60 * Second, Second, members);
+        report = new FailoverReport(Second, RoundTrip: Second);
+        Assert.That(After(placement, 600), Is.Null);
+
+        report = new FailoverReport(Second, RoundTrip: Second / 100);
         Assert.That(After(placement, 1)?.Target.Value, Is.EqualTo(3));
     }
 
@@ -246,6 +259,7 @@ public sealed class LeaderPlacementTests
             .. peers.Select(p => new PeerView(new MemberId(p.Key), 6000, 6001, p.Value.HeardAt, 0, true, false, false)
             {
                 Hears = p.Value.Hears,
+                Report = report,
                 IsMissing = now - p.Value.HeardAt > Second,
             }),
         ];

@@ -333,6 +333,11 @@ internal sealed class MemberProcess
             cluster.Send(member, message);
         }
 
+        if (effects.HasResigned)
+        {
+            cluster.ResetConnections(member);
+        }
+
         foreach (ForwardMessage message in effects.Forward)
         {
             cluster.Send(member, message);

@@ -3,6 +3,7 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Log;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
+using Loom.Raft.Transport;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
@@ -216,6 +217,21 @@ internal sealed class SimCluster
 
     private void Transmit(SimMember from, int to, Message copy)
     {
+        if (Network.NarrowLinkOf(from.Number, to) is not { } link)
+        {
+            Deliver(from, to, copy);
+            return;
+        }
+
+        link.Send(
+            MessageCodec.SizeOf(copy),
+            chunk: () => Network.SendDatagram(from.Number, to, () => Post(to, new PeerHeard(copy.From))),
+            whole: () => Deliver(from, to, copy)
+        );
+    }
+
+    private void Deliver(SimMember from, int to, Message copy)
+    {
         Network.SendDatagram(from.Number, to, () =>
         {
             if (!LetsIn(Members[to], from))
@@ -343,6 +359,17 @@ internal sealed class SimCluster
     /// <summary>Where members greet each other, what is said counts only on a connection that both have accepted.</summary>
     public bool LetsIn(SimMember receiver, SimMember sender) =>
         Swarm.MoveEvery > 0 ? AreConnected(receiver.Number, sender.Number) : Door.LetsIn(receiver, sender);
+
+    /// <summary>A leader has stepped down because of its links, and drops what waits on them (E8).</summary>
+    public void ResetConnections(SimMember member)
+    {
+        Trace.Add(member.Number, "steps down because of its links");
+        foreach (SimMember other in Members.Where(other => other != member))
+        {
+            Network.NarrowLinkOf(member.Number, other.Number)?.Reset();
+            connections.Break(member.Number, other.Number);
+        }
+    }
 
     public bool AreConnected(int a, int b) => connections.IsUp(a, b);
 

@@ -50,6 +50,9 @@ internal sealed record Swarm
     /// <summary>From this seed on, members also compare their hashes by time, as in production (S5).</summary>
     public const ulong FirstWithTimedReports = 9_000_000;
 
+    /// <summary>From this seed on, each one ends with more writes than some links carry (<see cref="NarrowLinks"/>).</summary>
+    public const ulong FirstWithNarrowLinks = 10_000_000;
+
     /// <summary>The time between two reports of a hash, in ns, or 0.</summary>
     public long ReportInterval { get; init; }
 
@@ -258,6 +261,11 @@ internal sealed record Swarm
             swarm = swarm with { Detector = (DetectorKind)(seed % 3) };
         }
 
+        if (seed >= FirstWithNarrowLinks)
+        {
+            swarm = swarm.WithRoomForLoad();
+        }
+
         if (seed >= FirstWithSharedEntries)
         {
             long wait = random.Split("shared entries").Between(1, 4) * swarm.ThinkTime;
@@ -296,6 +304,17 @@ internal sealed record Swarm
         {
             Observers = Observers with { Count = observers, Clients = 8 },
             MaxValueBytes = 30,
+        };
+
+    /// <summary>Large values, and no other limit than bandwidth that keeps a healed cluster from committing them at once.</summary>
+    private Swarm WithRoomForLoad() =>
+        this with
+        {
+            MaxValueBytes = 20_000,
+            InflightMessages = 256,
+            Network = Network with { Reorder = 0 },
+            SlowFlush = 0,
+            Detector = DetectorKind.Right,
         };
 
     /// <summary>No member loses its disk or its state here: it may keep the only good copy of a record.</summary>

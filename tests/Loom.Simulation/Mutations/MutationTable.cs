@@ -145,6 +145,7 @@ internal static partial class MutationTable
         : mutation.StartsWith("X5-", StringComparison.Ordinal) ? Swarm.FirstWithTurns
         : mutation is "E2-false-alarms-forgotten" ? Swarm.FirstWithWrongDetectors
         : mutation is "E3-elections-never-stretch" or "L8-heartbeat-response-waits" ? Swarm.FirstWithSlowDisks
+        : mutation.Contains("narrow", StringComparison.Ordinal) ? Swarm.FirstWithNarrowLinks
         : mutation.StartsWith("G9-", StringComparison.Ordinal) ? Swarm.FirstWithLeasedPrefixes
         : mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
         : mutation.StartsWith("E13-", StringComparison.Ordinal) ? Swarm.FirstWithGoalChanges

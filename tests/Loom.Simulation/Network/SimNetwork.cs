@@ -58,6 +58,7 @@ internal sealed class SimNetwork(
     private readonly long[] datagramFreeAt = new long[datacenters.Count * datacenters.Count];
     private readonly long[] streamFreeAt = new long[datacenters.Count * datacenters.Count];
     private readonly int[] streamGeneration = new int[datacenters.Count * datacenters.Count];
+    private readonly NarrowLink?[] narrow = new NarrowLink?[datacenters.Count * datacenters.Count];
 
     public long Delivered { get; private set; }
 
@@ -97,6 +98,25 @@ internal sealed class SimNetwork(
 
     /// <summary>What is under way on this stream is lost: its connection ended.</summary>
     public void BreakStream(int from, int to) => streamGeneration[(from * nodes) + to]++;
+
+    /// <summary>Limits the bandwidth of the datagrams that a member sends to each other one.</summary>
+    public void Narrow(int from, long bytesPerSecond)
+    {
+        for (int to = 0; to < nodes; to++)
+        {
+            narrow[(from * nodes) + to] = new NarrowLink(scheduler, bytesPerSecond);
+        }
+    }
+
+    /// <summary>Ends all limits of bandwidth. What still waits on a narrow link is lost.</summary>
+    public void WidenAll()
+    {
+        Array.ForEach(narrow, link => link?.Reset());
+        Array.Clear(narrow);
+    }
+
+    /// <summary>Returns the link with limited bandwidth from one member to another, or null if there is no limit.</summary>
+    public NarrowLink? NarrowLinkOf(int from, int to) => narrow[(from * nodes) + to];
 
     public void SendDatagram(int from, int to, Action deliver)
     {
