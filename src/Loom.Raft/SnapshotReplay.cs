@@ -44,7 +44,8 @@ internal sealed class SnapshotReplay
     }
 
     /// <summary>Returns a snapshot of the state that the replay has reached.</summary>
-    public RaftSnapshot Capture()
+    /// <param name="describe">Turns the state machine's header into the one that the snapshot carries.</param>
+    public RaftSnapshot Capture(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>? describe = null)
     {
         IStateSnapshot state = applier.Capture()!;
         SnapshotManifest manifest = start with
@@ -52,7 +53,7 @@ internal sealed class SnapshotReplay
             SourceTerm = state.At.Term,
             At = state.At,
             Configuration = configuration,
-            Header = state.Header,
+            Header = describe?.Invoke(state.Header) ?? state.Header,
         };
         return new RaftSnapshot(SnapshotManifestCodec.Encode(manifest), state);
     }

@@ -128,7 +128,8 @@ internal static class EraseProgress
         string[] aside = Path.GetDirectoryName(directory) is { } parent
             ? Directory.GetDirectories(parent, Path.GetFileName(directory) + ".damaged-*", readable)
             : [];
-        return [.. inside.Where(Directory.Exists), .. aside];
+        string[] sources = new BackupNotes(directory).ReadCopies();
+        return [.. inside.Where(Directory.Exists), .. aside, .. sources.Where(Path.Exists)];
     }
 
     /// <summary>

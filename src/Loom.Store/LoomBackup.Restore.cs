@@ -155,6 +155,7 @@ public static partial class LoomBackup
                     isCopy: replaces is null,
                     replaced?.Lineage
                 );
+                WriteNotes(source, target, replaces, copy, options);
                 await MakeAsync(restoration, state, copy, header, bytes => Report(size + bytes), cancellationToken)
                     .ConfigureAwait(false);
             }
@@ -229,14 +230,12 @@ public static partial class LoomBackup
             throw ArchiveErrors.Refused("A restore takes a time or a revision. Leave one out.");
         }
 
-        // The temporary folder of a container may be small, or in memory.
-        string? directory = Path.GetFullPath(member.DataDirectory);
-        while (directory is not null && !Directory.Exists(directory))
-        {
-            directory = Path.GetDirectoryName(directory);
-        }
-
-        return options.DryRun || directory is null ? target : target with { ScratchDirectory = directory };
+        return options.DryRun
+            ? target
+            : target with
+            {
+                ScratchDirectory = ScratchFile.DirectoryNear(member.DataDirectory),
+            };
     }
 
     private static async Task RequireAllowedAsync(
@@ -274,6 +273,23 @@ public static partial class LoomBackup
             throw ArchiveErrors.Refused(
                 $"Say what this restore is for, in the same way on each member. If the cluster {end.Cluster:x} is lost (LoomOptions.ReplacesCluster), add --replaces {end.Cluster:x}. For a copy, name one time (LoomOptions.RestoreAt), such as --restore-at {ArchiveErrors.Text(end.Time)} (loom backup restore: --at)."
             );
+        }
+    }
+
+    /// <summary>Notes in the new directory where else its values are, and whether later writes were left out on purpose.</summary>
+    private static void WriteNotes(
+        BackupSource source,
+        ArchiveTarget target,
+        ulong? replaces,
+        LoomOptions member,
+        LoomRestoreOptions options
+    )
+    {
+        BackupNotes notes = new(member.DataDirectory);
+        notes.WriteCopies(source.Storage.IsFolder ? [source.Path, .. options.OtherCopies] : options.OtherCopies);
+        if (replaces is { } id && !target.IsNewest)
+        {
+            notes.WriteGivenUp(id);
         }
     }
 

@@ -24,6 +24,9 @@ public sealed class LoomRestoreOptions
     /// <summary>Whether the caller has just found that the cluster can be replaced.</summary>
     internal bool IsObstacleChecked { get; init; }
 
+    /// <summary>Further paths on this machine that hold the restored values, which a later erase should name.</summary>
+    internal IReadOnlyList<string> OtherCopies { get; init; } = [];
+
     /// <summary>
     /// The number that is added to the backup's revision; all earlier history then counts as compacted. Clients of the
     /// old cluster may have seen revisions above the backup's, and must not meet the same numbers with other content.

@@ -298,6 +298,13 @@ internal static class Checks
         "Fix the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
     );
 
+    public static readonly Check ArchiveAhead = Add(
+        "archive-ahead",
+        "The archive has writes that the cluster lacks",
+        "The cluster was recovered or restored from an older state, or its disks went back to older copies. It serves, but archives nothing, because the next restore would then leave those writes out.",
+        "Decide soon. To get the archived writes back, stop all members, move their data directories away, and restore the archive with the flags that the member names. To give them up, restart the member with the --ignore-backups-of that it names. They can then still be restored as a copy by their time, until they expire."
+    );
+
     public static readonly Check NoBackups = Add(
         "no-backups",
         "The cluster has no backups",

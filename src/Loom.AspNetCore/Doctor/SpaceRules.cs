@@ -100,7 +100,9 @@ internal static class SpaceRules
             string name = one.Root.Archive?.Writer ?? one.Name;
             if (one.Root.Archive?.Warning() is { } warning)
             {
-                yield return Checks.BackupFails.Warning($"{name}: {warning}", name);
+                yield return one.Root.Archive.IsAhead
+                    ? Checks.ArchiveAhead.Critical($"{name}: {warning}", name)
+                    : Checks.BackupFails.Warning($"{name}: {warning}", name);
             }
 
             if (one.Root.Archive?.Damage is { } damage)

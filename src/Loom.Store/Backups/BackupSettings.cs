@@ -71,7 +71,7 @@ internal static class BackupSettings
     {
         bool hasFolder = !string.IsNullOrEmpty(options.BackupDirectory);
         bool hasStorage = options.BackupStorage is not null;
-        if (options.IgnoreBackupsOf.FirstOrDefault(id => ClusterId(id) is null) is { } wrong)
+        if (options.IgnoreBackupsOf.FirstOrDefault(id => ClusterId(id) is null && !IsGeneration(id)) is { } wrong)
         {
             yield return $"LoomOptions.IgnoreBackupsOf (--ignore-backups-of) has '{wrong}': use ids of clusters, as loom backup list shows them.";
         }
@@ -109,6 +109,13 @@ internal static class BackupSettings
             yield return $"{KeyFile} cannot be used: {exception}";
         }
     }
+
+    /// <summary>Returns whether the text has the form of <see cref="ArchiveGeneration.Name"/>.</summary>
+    private static bool IsGeneration(string text) =>
+        text.Split('-') is [['g', .. var number], var cluster]
+        && number.Length >= 4
+        && number.All(char.IsAsciiDigit)
+        && ClusterId(cluster) is not null;
 
     private static string? KeyFault(LoomOptions options)
     {

@@ -27,6 +27,9 @@ internal sealed record ArchiveStatus
     /// <summary>Why writing fails, or null if it works.</summary>
     public string? Problem { get; init; }
 
+    /// <summary>Whether writing fails because the archive has writes that the cluster lacks.</summary>
+    public bool IsAhead { get; init; }
+
     /// <summary>What the storage has lost, or null if nothing is missing.</summary>
     public string? Damage { get; init; }
 

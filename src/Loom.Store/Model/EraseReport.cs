@@ -15,7 +15,7 @@ public sealed record EraseReport
 
     /// <summary>
     /// The paths or URLs of copies that Loom knows of and does not change: backups from before the erase,
-    /// data directories that were put aside, and the audit feed, which names keys. Delete them yourself when you can do
+    /// data directories that were put aside, the files from which a member was restored or recovered, and the audit feed, which names keys. Delete them yourself when you can do
     /// without them.
     /// </summary>
     public required IReadOnlyList<string> OtherCopies { get; init; }

@@ -374,7 +374,8 @@ public sealed class LoomOptions
     /// <summary>
     /// The ids, in hexadecimal, of earlier clusters whose backups you do not want to restore. A member without data
     /// refuses to form a new cluster while it finds backups of any other cluster, because its data may just have been
-    /// lost. Default empty.
+    /// lost. A cluster whose archive has writes that it lacks names a longer id in its warning, with which you give those
+    /// writes up. Default empty.
     /// </summary>
     public IReadOnlyList<string> IgnoreBackupsOf { get; set; } = [];
 

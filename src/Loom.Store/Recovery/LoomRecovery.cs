@@ -3,7 +3,6 @@ using Loom.Store.Apply;
 using Loom.Store.Backups;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
-using Loom.Store.State;
 using Loom.Store.Storage;
 
 namespace Loom.Administration;
@@ -44,6 +43,7 @@ internal static class LoomRecovery
                 Token = raft.Token,
                 Starts = raft.Starts,
                 Beside = [.. beside ?? []],
+                Archive = new BackupNotes(directory.Path).ReadArchive(),
                 Written = LastWrite(directory.Path),
                 Problem =
                     raft.Faults.Count == 0
@@ -66,8 +66,8 @@ internal static class LoomRecovery
     }
 
     /// <summary>
-    /// Recovers a lost cluster from the surviving data directory that <paramref name="plan"/> has chosen. It writes the
-    /// state at the end of that directory's log to a backup, and restores the backup into a new data directory
+    /// Recovers a lost cluster from the data directory or the archive that <paramref name="plan"/> has chosen. It writes
+    /// the state at the end of that log to a backup, and restores the backup into a new data directory
     /// (<see cref="LoomBackup.RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/>).
     /// </summary>
     /// <remarks>
@@ -75,8 +75,8 @@ internal static class LoomRecovery
     /// directory. If the process is killed at any moment, call this method again. It then reuses a complete backup, and
     /// creates the new directory again.
     /// </remarks>
-    /// <param name="plan">The plan made from all surviving directories. Its best directory must be on this machine, and
-    /// unchanged since it was examined. That directory is not changed, and its damaged parts are left out.</param>
+    /// <param name="plan">The plan made from all surviving directories. What it has chosen must be on this machine, and
+    /// unchanged since it was examined. That is not changed, and its damaged parts are left out.</param>
     /// <param name="backup">The path of the backup file, from which further members of the new cluster are restored. An
     /// existing file must hold the same state. It is encrypted if <paramref name="options"/> has a
     /// <see cref="LoomOptions.BackupKeyFile"/>.</param>
@@ -100,35 +100,30 @@ internal static class LoomRecovery
         ArgumentNullException.ThrowIfNull(plan);
         ArgumentNullException.ThrowIfNull(options);
         LoomSurvivor best = RequireNoObstacle(plan);
-        RequireOutside(best.Path, backup);
-        RequireOutside(best.Path, options.DataDirectory);
+        string[] local =
+        [
+            .. plan.Survivors.Where(one => one.Machine == Environment.MachineName).Select(one => one.Path),
+        ];
+        foreach (string directory in local.Union([best.Path]))
+        {
+            RequireOutside(directory, backup);
+            RequireOutside(directory, options.DataDirectory);
+        }
+
         try
         {
             _ = RaftRestoration.Check(options.ToRaft());
-            using RaftDirectory directory = RaftDirectory.OpenForReading(best.Path);
-            using LoomStateMachine machine = new(new KeyIndex(), RecordsOf(best));
-            using RaftReplay replay = directory.Replay(machine, best.Beside);
-            replay.ApplyTo(replay.LastIndex, cancellationToken);
-            RequireSame(best, replay);
-            LoomBackupKeys? keys = BackupSettings.Keys(options);
-            LoomBackupReport? saved = File.Exists(backup)
-                ? await LoomBackup.VerifyAsync(backup, keys, cancellationToken).ConfigureAwait(false)
-                : null;
-            if (saved is not null && !IsOf(saved, replay))
+            if (revisionBump != 0)
             {
-                throw NodeErrors.TargetExists(backup);
+                await RequireSilentAsync(plan, options, cancellationToken).ConfigureAwait(false);
             }
 
-            RaftRestoration.RemoveUnused(options.DataDirectory, saved is null ? [] : Convert.FromHexString(saved.Hash));
-            if (!RaftRestoration.IsFree(options.DataDirectory))
-            {
-                throw NodeErrors.TargetExists(options.DataDirectory);
-            }
-
-            if (saved is null)
-            {
-                await SaveAsync(replay, backup, keys, cancellationToken).ConfigureAwait(false);
-            }
+            RecoveryBackup file = new(backup, options, best);
+            await (
+                plan.NewerArchive is { } archive
+                    ? SaveArchiveAsync(archive, file, options, cancellationToken)
+                    : SaveDirectoryAsync(best, file, cancellationToken)
+            ).ConfigureAwait(false);
         }
         catch (RaftException exception)
         {
@@ -139,23 +134,68 @@ internal static class LoomRecovery
         {
             RevisionBump = revisionBump,
             ReplacesCluster = revisionBump == 0 ? null : best.ClusterId,
+            IsObstacleChecked = plan.Archives.Count > 0,
+            OtherCopies = local,
         };
         return await LoomBackup.RestoreAsync(backup, options, restore, cancellationToken).ConfigureAwait(false);
     }
 
-    private static async Task SaveAsync(
-        RaftReplay replay,
-        string backup,
-        LoomBackupKeys? keys,
-        CancellationToken cancellationToken
+    private static async Task SaveDirectoryAsync(LoomSurvivor best, RecoveryBackup file, CancellationToken token)
+    {
+        using RaftDirectory directory = RaftDirectory.OpenForReading(best.Path);
+        using LoomStateMachine machine = new(new KeyIndex(), RecordsOf(best));
+        using RaftReplay replay = directory.Replay(machine, best.Beside);
+        replay.ApplyTo(replay.LastIndex, token);
+        RequireSame(best, replay);
+        if (!await file.PrepareAsync(best.LastTerm, best.LastIndex, best.Member, token).ConfigureAwait(false))
+        {
+            await file.SaveAsync(replay.Capture(file.WithOwnEpoch), token).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task SaveArchiveAsync(
+        SurvivingArchive archive,
+        RecoveryBackup file,
+        LoomOptions options,
+        CancellationToken token
     )
     {
-        LoomBackupStream archive = new(replay.Capture(header => WithEpochOf(replay, header)));
-        await using (archive.ConfigureAwait(false))
+        GuardedStorage storage = archive.Storage
+            ?? throw Refused($"Recover on {archive.Machine}, which has the archive.");
+        if (await file.PrepareAsync(archive.LastTerm, archive.LastIndex, source: null, token).ConfigureAwait(false))
         {
-            _ = await LoomBackup
-                .SaveAsync(archive, backup, new LoomBackupSaveOptions { EncryptionKeys = keys }, cancellationToken)
+            return;
+        }
+
+        ArchiveTarget target = new()
+        {
+            Until = ArchiveFile.Parse(archive.LastFile!),
+            ScratchDirectory = ScratchFile.DirectoryNear(options.DataDirectory),
+        };
+        using ArchiveReader reader = await ArchiveReader
+            .OpenAsync(storage.SourceOf(""), target, BackupSettings.Keys(options), token)
+            .ConfigureAwait(false);
+        await file.SaveAsync(reader.Capture(file.WithOwnEpoch), token).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Throws if the lost cluster still writes its archive, or has done so since that was examined. The members that the
+    /// operator calls lost are then only cut off from this one.
+    /// </summary>
+    private static async Task RequireSilentAsync(LoomRecoveryPlan plan, LoomOptions options, CancellationToken token)
+    {
+        foreach (SurvivingArchive archive in plan.Archives.Where(one => one is { Storage: not null, HasState: true }))
+        {
+            string? obstacle = await ReplacedCluster
+                .ObstacleAsync(archive.Storage!.SourceOf(""), plan.Best!.ClusterId, options, token)
                 .ConfigureAwait(false);
+            ArchiveListing listing = await ArchiveListing.ReadAsync(archive.Storage, token).ConfigureAwait(false);
+            if (obstacle is not null || (archive.Problem is null && listing.Current?.Newest.Last != archive.LastIndex))
+            {
+                throw Refused(
+                    $"A cluster still writes the archive in {archive.Place}, so a recovery would make a second one. Look at the other members, and stop those that run."
+                );
+            }
         }
     }
 
@@ -172,6 +212,9 @@ internal static class LoomRecovery
             ),
             LoomRecoveryObstacle.OpenVoters => throw Refused(
                 $"These members may hold more than {plan.Best!.Path}: {string.Join(", ", plan.Open)}. Examine their directories, too, or name them as lost (LoomRecoveryPlan.Of)."
+            ),
+            LoomRecoveryObstacle.OpenArchive => throw Refused(
+                $"The archive in {plan.OpenArchive!.Place} may hold more. {plan.OpenArchive.Problem}"
             ),
             _ => throw Refused("No directory is in order. Restore a backup, or accept the risk (LoomRecoveryPlan.Of)."),
         };
@@ -250,24 +293,6 @@ internal static class LoomRecovery
             Path.Combine(survivor.Path, "records"),
             [.. survivor.Beside.Select(other => Path.Combine(other, "records"))]
         );
-
-    /// <summary>
-    /// Returns the encoded header of a recovered state with its epoch, which grows with each restore, raised by the
-    /// member's position in the configuration. So two clusters that are recovered from two directories by mistake get
-    /// different epochs. The epoch is stored in the backup, so that all members restored from it agree.
-    /// </summary>
-    private static ReadOnlyMemory<byte> WithEpochOf(RaftReplay replay, ReadOnlyMemory<byte> encoded)
-    {
-        StateHeader header = StateHeader.Decode(encoded.Span);
-        int place = replay.Configuration.Members.TakeWhile(member => member.Id != replay.Member).Count();
-        return (header with { State = header.State with { Epoch = header.State.Epoch + place } }).Encode();
-    }
-
-    private static bool IsOf(LoomBackupReport saved, RaftReplay replay) =>
-        saved.ClusterId == replay.ClusterId
-        && saved.Source == replay.Member
-        && saved.Index == replay.LastIndex
-        && saved.Term == replay.LastTerm;
 
     private static DateTimeOffset LastWrite(string path)
     {

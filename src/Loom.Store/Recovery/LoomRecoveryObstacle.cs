@@ -20,4 +20,7 @@ internal enum LoomRecoveryObstacle
     /// recovery (<see cref="LoomRecoveryPlan.Open"/>).
     /// </summary>
     OpenVoters,
+
+    /// <summary>An archive cannot be read to its end, and may hold newer writes (<see cref="LoomRecoveryPlan.OpenArchive"/>).</summary>
+    OpenArchive,
 }

@@ -21,6 +21,18 @@ internal sealed record LoomRecoveryPlan
     /// </summary>
     public LoomSurvivor? Best { get; init; }
 
+    /// <summary>The archives that were examined.</summary>
+    public IReadOnlyList<SurvivingArchive> Archives { get; init; } = [];
+
+    /// <summary>
+    /// The archive that has writes which <see cref="Best"/> lacks, or null if none has. The new cluster then starts with
+    /// the state of that archive.
+    /// </summary>
+    public SurvivingArchive? NewerArchive { get; init; }
+
+    /// <summary>An archive that may hold more than could be read, or null. No cluster may start while there is one.</summary>
+    public SurvivingArchive? OpenArchive { get; init; }
+
     /// <summary>
     /// The data directories that hold more than the one chosen for the recovery, but were not chosen because they are
     /// damaged or out of date.
@@ -69,15 +81,18 @@ internal sealed record LoomRecoveryPlan
     /// held.</param>
     /// <param name="acceptRisk">The operator's reason for accepting a damaged or outdated directory as the best one,
     /// and for starting a new cluster although a quorum is left. If it is null, neither is allowed.</param>
+    /// <param name="archives">The archives of the cluster, each of which counts as one more directory.</param>
     /// <exception cref="LoomException">CannotOpen: the directories belong to different clusters.</exception>
     public static LoomRecoveryPlan Of(
         IReadOnlyCollection<LoomSurvivor> survivors,
         IReadOnlyCollection<string>? lost = null,
-        string? acceptRisk = null
+        string? acceptRisk = null,
+        IReadOnlyList<SurvivingArchive>? archives = null
     )
     {
         ArgumentNullException.ThrowIfNull(survivors);
         RequireOneCluster(survivors);
+        archives ??= [];
         bool accepts = !string.IsNullOrWhiteSpace(acceptRisk);
         LoomSurvivor[] compared = OldCopies.Mark(survivors);
         LoomSurvivor[] ranked =
@@ -94,6 +109,7 @@ internal sealed record LoomRecoveryPlan
             return new LoomRecoveryPlan
             {
                 Survivors = compared,
+                Archives = archives,
                 PassedOver = ranked,
                 Obstacle = LoomRecoveryObstacle.NoDirectory,
             };
@@ -103,25 +119,58 @@ internal sealed record LoomRecoveryPlan
         LoomSurvivor[] usable = [.. ranked.Where(one => one.Problem is null), best];
         string[] notExamined = voters.MembersWithout(survivors);
         string[] open = [.. (accepts ? notExamined : voters.MembersWithout(usable)).Except(lost ?? [])];
-        bool hasQuorum = voters.HaveQuorum;
+        SurvivingArchive? newer = Newest(archives.Where(one => accepts || one.Problem is null), best);
+        SurvivingArchive? unread = archives.FirstOrDefault(one => IsOpen(one, archives, accepts));
+
+        // Directories that lack an archived write are old copies, even if they would make a quorum.
+        bool hasQuorum = voters.HaveQuorum && !archives.Any(one => one.IsAheadOf(best));
+        long committed = ranked
+            .Where(one => one == best || one.Problem is null)
+            .Select(one => one.CommittedRevision)
+            .Concat(archives.Select(one => one.Revision))
+            .Max(revision => Math.Min(revision, best.Revision));
         return new LoomRecoveryPlan
         {
             Survivors = compared,
             Best = best,
+            Archives = archives,
+            NewerArchive = newer,
+            OpenArchive = unread,
             PassedOver = [.. ranked.TakeWhile(one => one != best)],
             Missing = voters.VotersWithout(usable),
             NotExamined = notExamined,
             Open = open,
-            MayLose = voters.OthersCanCommit,
+            MayLose = voters.OthersCanCommit || newer is not null,
             HasQuorum = hasQuorum,
-            CommittedRevision = ranked
-                .Where(one => one == best || one.Problem is null)
-                .Max(one => Math.Min(one.CommittedRevision, best.Revision)),
+            CommittedRevision = newer?.Revision ?? committed,
             Obstacle =
                 hasQuorum && !accepts ? LoomRecoveryObstacle.QuorumLeft
                 : open.Length > 0 ? LoomRecoveryObstacle.OpenVoters
+                : unread is not null ? LoomRecoveryObstacle.OpenArchive
                 : LoomRecoveryObstacle.None,
         };
+    }
+
+    /// <summary>Returns the archive that is furthest ahead of a directory. Of equal ones, it prefers one that is at hand.</summary>
+    private static SurvivingArchive? Newest(IEnumerable<SurvivingArchive> archives, LoomSurvivor best) =>
+        archives
+            .Where(one => one.IsAheadOf(best))
+            .OrderByDescending(one => (one.LastIndex, one.Storage is not null, one.Machine == best.Machine))
+            .FirstOrDefault();
+
+    /// <summary>
+    /// Returns whether an archive is not accounted for. A bucket that one machine cannot read is accounted for if
+    /// another can. Folders with the same path on two machines may be two archives.
+    /// </summary>
+    private static bool IsOpen(SurvivingArchive archive, IReadOnlyList<SurvivingArchive> all, bool accepts)
+    {
+        bool isUrl = archive.Place.Contains("://", StringComparison.Ordinal);
+        return !all.Any(one =>
+            one.Place == archive.Place
+            && (isUrl || one.Machine == archive.Machine)
+            && one.HasState
+            && (accepts || one.Problem is null)
+        );
     }
 
     private static void RequireOneCluster(IReadOnlyCollection<LoomSurvivor> survivors)

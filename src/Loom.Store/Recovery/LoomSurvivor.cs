@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Loom.Raft;
+using Loom.Store.Backups;
 
 namespace Loom.Administration;
 
@@ -76,6 +77,9 @@ internal sealed record LoomSurvivor
     /// may then be unable to start from this directory.
     /// </summary>
     public bool IsJoined { get; init; }
+
+    /// <summary>The place of the member's archive and its key file, or null if the member never had one.</summary>
+    public ArchiveNote? Archive { get; init; }
 
     /// <summary>
     /// The paths of the other surviving data directories that were examined together with this one, on the same

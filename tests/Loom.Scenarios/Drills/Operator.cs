@@ -141,6 +141,7 @@ internal sealed partial class Operator(Site site)
             { Code: "writes-stalled" } when Names(finding, "large packets") => MendAsync(MendLinks),
             { Code: "link-cut" or "link-one-way" or "member-cut-off" or "member-down" } when site.Relays is not null =>
                 MendAsync(MendLinks),
+            { Code: "archive-ahead" } => GiveUpArchivedAsync(finding),
             _ when finding.Seen.Contains("--restore-from", StringComparison.Ordinal) => RestoreAsync(finding),
             _ when finding.Seen.Contains("loom recover", StringComparison.Ordinal)
                     && cluster.Members.All(member => member.IsRunning) => RecoverAsync(),
@@ -222,6 +223,18 @@ internal sealed partial class Operator(Site site)
         await cluster.WaitUntilReadyAsync();
     }
 
+    /// <summary>The clients have written since, so this operator keeps the cluster.</summary>
+    private async Task GiveUpArchivedAsync(Finding finding)
+    {
+        string flag = Regex.Match(finding.Seen, @"--ignore-backups-of \S+").Value;
+        MemberProcess member = cluster[finding.Members[0]];
+        site.Note($"restarts {member.Name} with {flag}");
+        _ = await member.TerminateAsync();
+        cluster.Start(member, flag.Split(' '));
+        await cluster.WaitUntilReadyAsync();
+        await member.WaitUntilSaysAsync("is written and verified");
+    }
+
     private async Task RecoverAsync()
     {
         await StopAllAsync();
@@ -246,7 +259,7 @@ internal sealed partial class Operator(Site site)
 
         Assert.That(plan.Error, Does.Contain("--data-dir NEW"), plan.Output);
         MemberProcess best = cluster.Members.Single(member =>
-            Regex.IsMatch(plan.Output, $@"(?m)^best\W.* of {member.Name}:")
+            Regex.IsMatch(plan.Output, $@"(?m)^best\W.* of {member.Name}(:| lacks)")
         );
         cluster.Members.ToList().ForEach(member => member.DataDirectory += ".new");
         CommandRun made = await RequireAsync([

@@ -79,6 +79,74 @@ internal sealed partial class RecoverCommandTests
         await GrowAsync(cluster, survivor);
     }
 
+    /// <summary>South1 stops getting writes, and the other two go on before they are lost. No command names the archive.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_runbook_loses_no_write_that_the_archive_has()
+    {
+        string archive = Path.Combine(root, "archive");
+        string key = Path.Combine(root, "key");
+        LoomBackupKeys keys = LoomBackupKeys.Create(key);
+        string[] flags = ["--backup-dir", archive, "--backup-key-file", key];
+        using ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], root);
+        await cluster.StartAsync(flags);
+        await PutAsync("south1", 0, 49);
+        await cluster["south1"].TerminateAsync();
+        await PutAsync("east1", 49, 202);
+        cluster.KillAll();
+
+        Queue<string> steps = new(Runbook());
+        string report = Path.Combine(root, "south1.json");
+        string made = Path.Combine(root, "new");
+        (string, string)[] named =
+        [
+            ("DIR", cluster["south1"].DataDirectory),
+            ("NAME.json", report),
+            ("OTHER.json", report),
+            ("NAMES", "east1,west1"),
+            ("NEW", made),
+        ];
+        await File.WriteAllTextAsync(report, (await RunAsync(steps.Dequeue().Split(" > ")[0], named)).Output);
+        Assert.That((await RunAsync(steps.Dequeue(), named)).Output, Does.Contain($"best\tthe archive in {archive}"));
+
+        // An archive that is out of reach stops the command, and so does a key file that is gone.
+        string[] blind = ["recover", cluster["south1"].DataDirectory, "--lost=east1,west1", "--data-dir", made];
+        File.Move(key, key + ".copy");
+        Assert.That(
+            (await CommandRun.OfAsync(blind)).Error,
+            Does.Contain("may hold more").And.Contain("--without-archive")
+        );
+        Assert.That(
+            (await CommandRun.OfAsync([.. blind, "--without-archive"])).Error,
+            Does.Contain("encrypts its backups")
+        );
+        File.Move(key + ".copy", key);
+        Directory.Move(archive, archive + "-moved");
+        Assert.That((await CommandRun.OfAsync([.. blind, "--dry-run"])).Error, Does.Contain("--archive PLACE"));
+        CommandRun moved = await CommandRun.OfAsync([.. blind, "--dry-run", "--archive", archive + "-moved"]);
+        Assert.That(moved.Error, Does.Contain($"would be made from {archive}-moved"));
+        Directory.Move(archive + "-moved", archive);
+
+        await RunAsync(steps.Dequeue(), named);
+        cluster["south1"].DataDirectory = made;
+        cluster.Start("south1", flags);
+        await cluster.WaitUntilReadyAsync();
+        Assert.That((await new KV.KVClient(cluster["south1"].Channel).RangeAsync(All())).Count, Is.EqualTo(251));
+        Assert.That((await LoomBackup.VerifyAsync(made + ".backup", keys)).EncryptionKeyId, Is.EqualTo(keys.Ids[0]));
+        await cluster["south1"].WaitUntilSaysAsync("is written and verified");
+
+        async Task PutAsync(string member, int first, int count)
+        {
+            KV.KVClient kv = new(cluster[member].Channel);
+            PutResponse[] puts = await Task.WhenAll(
+                Enumerable.Range(first, count).Select(i => kv.PutAsync(Put($"key-{i:d4}")).ResponseAsync)
+            );
+            string piece = $"*-r{puts.Max(put => put.Header.Revision)}-*.log";
+            bool Has(string pattern) => Directory.Exists(archive) && Directory.GetFiles(archive, pattern).Length > 0;
+            await Wait.UntilAsync(() => Has("*.base") && Has(piece), cluster.Outputs);
+        }
+    }
+
     /// <summary>
     /// Each is restored with the command that was printed for it. A lost member that comes back with its old directory
     /// is refused, and keeps it.

@@ -269,6 +269,11 @@ internal sealed class RulesTests
             p => p["b"].Root!.Archive = new() { UnarchivedSeconds = 31 },
             "Warning backup-fails b"
         ),
+        (
+            "the archive is ahead",
+            p => p["b"].Root!.Archive = new() { Problem = "It has more.", IsAhead = true },
+            "Critical archive-ahead b"
+        ),
         ("a piece has vanished", p => p["b"].Root!.Archive = new() { Damage = "Lost." }, "Warning backup-damaged b"),
         ("a voter knows the backups", p => p["b"].Root!.Archive = new(), ""),
         ("other timeout", p => p["b"].Root!.Settings["ElectionTimeout"] = "2 s", "Warning settings-differ"),

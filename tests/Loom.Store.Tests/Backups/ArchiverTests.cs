@@ -186,7 +186,9 @@ internal sealed class ArchiverTests : BackupFolderTest
             await Wait.UntilAsync(() => store.Replica.Archive!.Until > written);
         }
 
-        await using LoomStore old = await OpenAsync(Options("old"));
+        LoomOptions givenUp = Options("old");
+        givenUp.IgnoreBackupsOf = [new ArchiveListing(Archived()).Current!.Name];
+        await using LoomStore old = await OpenAsync(givenUp);
         LoomRestoreOptions before = new() { Time = (await LoomBackup.ListAsync(Folder))[0].Time };
         Assert.That((await LoomBackup.TestRestoreAsync(Folder, Keys)).KeyCount, Is.EqualTo(1));
         Assert.That((await LoomBackup.RestoreAsync(Folder, Options("copy"), before)).Backup.KeyCount, Is.EqualTo(2));

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.Platform;
 using Loom.Raft;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Errors;
@@ -7,7 +8,7 @@ namespace Loom.Server.Cli.Backups;
 
 /// <summary>
 /// Runs <c>loom recover</c>, for a cluster that has lost its quorum. It says which of the surviving data directories
-/// holds the most, and on request creates a new cluster from that one. It changes none of those directories.
+/// and archives holds the most, and on request creates a new cluster from that one. It changes none of them.
 /// </summary>
 internal sealed class RecoverCommand
 {
@@ -44,15 +45,17 @@ internal sealed class RecoverCommand
         Description = "check the directories and the options, say what would be done, and do nothing",
     };
 
-    private RecoverCommand() { }
+    private readonly RecoverArchives archives;
+
+    private RecoverCommand(Command command) => archives = new RecoverArchives(command);
 
     public static Command Create(CommandLineOptions common)
     {
-        RecoverCommand recover = new();
         Command command = new(
             "recover",
-            "When a majority of the voters is lost for good: say which surviving data directory holds most; with --data-dir, make a new cluster of it"
+            "When a majority of the voters is lost for good: say which surviving data directory or archive holds most; with --data-dir, make a new cluster of it"
         );
+        RecoverCommand recover = new(command);
         command.Arguments.Add(recover.sources);
         recover.member.AddTo(command);
         command.AddOptions(recover.lost, recover.backup, recover.bump, recover.acceptRisk, recover.dryRun);
@@ -70,8 +73,18 @@ internal sealed class RecoverCommand
             .GetValue(lost)
             ?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             ?? [];
+        List<SurvivingArchive> archived = await LocalFiles.RunAsync(() =>
+            archives.ExamineAsync(
+                parsed,
+                session,
+                examined,
+                directories.Length,
+                paths.Except(directories).SelectMany(SurvivorJson.ReadArchives),
+                isCopy: parsed.GetValue(bump) == 0
+            )
+        );
         LoomRecoveryPlan plan = await LocalFiles.RunAsync(() =>
-            LoomRecoveryPlan.Of(examined, gone, parsed.GetValue(acceptRisk))
+            LoomRecoveryPlan.Of(examined, gone, parsed.GetValue(acceptRisk), archived)
         );
         List<LoomSurvivor> survivors = [.. plan.Survivors];
         RecoverSteps steps = new(
@@ -80,7 +93,10 @@ internal sealed class RecoverCommand
             paths,
             gone,
             parsed.GetValue(acceptRisk),
-            IsLocal: plan.Best is { } best && survivors.IndexOf(best) < directories.Length
+            archives.Given(parsed, session),
+            IsLocal: plan.NewerArchive is { } newer
+                ? newer.Storage is not null
+                : plan.Best is { } best && survivors.IndexOf(best) < directories.Length
         );
         if (member.Given(parsed, "data-dir") is not { } target)
         {
@@ -101,11 +117,19 @@ internal sealed class RecoverCommand
             throw refusal;
         }
 
-        LoomOptions options = member.Read(parsed, Defaults(plan.Best!, member.Given(parsed, "name")));
+        // The state may come from the archive. The new member is then the one whose directory is on this machine.
+        LoomSurvivor self =
+            plan.NewerArchive is null || survivors.IndexOf(plan.Best!) < directories.Length
+                ? plan.Best!
+                : survivors.Take(directories.Length).FirstOrDefault(one => one.HasState, plan.Best!);
+        LoomOptions options = member.Read(parsed, Defaults(self, member.Given(parsed, "name")));
+        options.BackupKeyFile = archives.KeyFile(parsed, session, survivors);
         string file = parsed.GetValue(backup) ?? Path.TrimEndingDirectorySeparator(target) + ".backup";
         if (isDry)
         {
-            session.Note($"note: dry run, nothing was written. {target} would be made from {plan.Best!.Path}");
+            session.Note(
+                $"note: dry run, nothing was written. {target} would be made from {plan.NewerArchive?.Place ?? plan.Best!.Path}"
+            );
             return ExitCode.Ok;
         }
 
@@ -158,6 +182,7 @@ internal sealed class RecoverCommand
     private string SameFor(ParseResult parsed, LoomOptions options) =>
         string.Concat(
             $" --initial-cluster {member.Given(parsed, "initial-cluster")} --initial-cluster-token {options.ClusterToken}",
+            options.BackupKeyFile.Length == 0 ? "" : $" --backup-key-file {ShellWord.Of(options.BackupKeyFile)}",
             member.Given(parsed, "placement-goal") is { } goal ? $" --placement-goal {goal}" : "",
             parsed.GetValue(bump) == LoomBackup.DefaultRevisionBump ? "" : $" --bump-revision {parsed.GetValue(bump)}"
         );
@@ -172,6 +197,9 @@ internal sealed class RecoverCommand
             );
         }
 
+        session.Note(
+            $"note: {made.Backup.Path} holds all values{(made.Backup.EncryptionKeyId is null ? ", and is not encrypted" : "")}. Delete it once all members run"
+        );
         if (isCopy)
         {
             string list = string.Join(

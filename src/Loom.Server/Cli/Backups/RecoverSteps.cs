@@ -9,13 +9,15 @@ namespace Loom.Server.Cli.Backups;
 /// <param name="Lost">The names of the members that are lost for good.</param>
 /// <param name="AcceptedRisk">The operator's reason for accepting a damaged directory, or null if none is
 /// accepted.</param>
-/// <param name="IsLocal">Whether the best directory is on this machine.</param>
+/// <param name="ArchiveFlags">The flags about the archive that the operator has given.</param>
+/// <param name="IsLocal">Whether the directory or archive that holds most is on this machine.</param>
 internal sealed record RecoverSteps(
     IReadOnlyList<LoomSurvivor> Survivors,
     LoomRecoveryPlan Plan,
     string[] Paths,
     string[] Lost,
     string? AcceptedRisk,
+    string ArchiveFlags,
     bool IsLocal
 )
 {
@@ -48,6 +50,7 @@ internal sealed record RecoverSteps(
             LoomRecoveryObstacle.NoDirectory => $"Restore a backup (loom backup restore, with --replaces), or {Accept}",
             _ when Plan.HasQuorum => "Next, start these members",
             LoomRecoveryObstacle.OpenVoters => $"{Unseen}. Next, {Look}",
+            LoomRecoveryObstacle.OpenArchive => $"{Unread} Next, {ReachArchive}",
             _ when IsLocal => $"Next: loom recover {string.Join(' ', Paths)}{Given} --data-dir NEW",
             _ => $"Next, {There}",
         };
@@ -62,6 +65,13 @@ internal sealed record RecoverSteps(
             ? $"nothing is known of {RecoverText.Join(Unknown, "")}, which may hold more"
             : $"the data of {RecoverText.Join(Damaged, "")} is not in order, and may hold more";
 
+    private string Unread => $"the archive in {Plan.OpenArchive!.Place} may hold more. {Plan.OpenArchive.Problem}";
+
+    private string ReachArchive =>
+        Plan.OpenArchive!.HasState
+            ? "put the missing files back. Or take the archive as far as it can be read: --accept-risk REASON"
+            : "give this command what the members had: the credentials, --backup-key-file FILE, or the present place as --archive PLACE. If the archive is lost for good, add --without-archive";
+
     private string Look =>
         (
             Unknown.Length > 0
@@ -75,7 +85,8 @@ internal sealed record RecoverSteps(
     /// </summary>
     private string Given =>
         (Lost.Length == 0 ? "" : $" --lost {string.Join(',', Lost)}")
-        + (string.IsNullOrWhiteSpace(AcceptedRisk) ? "" : $" --accept-risk '{AcceptedRisk}'");
+        + (string.IsNullOrWhiteSpace(AcceptedRisk) ? "" : $" --accept-risk '{AcceptedRisk}'")
+        + ArchiveFlags;
 
     /// <summary>
     /// The advice to run <c>loom recover</c> on the machine of the data directory that holds the most, with the full
@@ -83,7 +94,13 @@ internal sealed record RecoverSteps(
     /// of them.
     /// </summary>
     private string There =>
-        $"on {Plan.Best!.Machine}: loom recover {string.Join(' ', Reports.Prepend(Plan.Best.Path))}{Given} --data-dir NEW";
+        $"on {Machine}: loom recover {string.Join(' ', Reports.Prepend(DirectoryThere))}{Given} --data-dir NEW";
+
+    /// <summary>The machine that has the directory or the archive which holds most.</summary>
+    private string Machine => Plan.NewerArchive?.Machine ?? Plan.Best!.Machine;
+
+    private string DirectoryThere =>
+        Survivors.Prepend(Plan.Best!).FirstOrDefault(one => one.Machine == Machine, Plan.Best!).Path;
 
     private IEnumerable<string> Reports =>
         Paths.Where(path => !Directory.Exists(path)).Select(path => Path.GetFileName(path));
@@ -103,8 +120,9 @@ internal sealed record RecoverSteps(
                 "start them with their data directories; nothing is lost then"
             ),
             LoomRecoveryObstacle.OpenVoters => Refuse(Unseen, Look),
+            LoomRecoveryObstacle.OpenArchive => Refuse(Unread, ReachArchive),
             _ when !IsLocal => Refuse(
-                $"{Plan.Best!.Path} on {Plan.Best.Machine} holds most, and it is not on this machine",
+                $"{Plan.NewerArchive?.Place ?? Plan.Best!.Path} on {Machine} holds most, and it is not on this machine",
                 $"run {There}"
             ),
             _ => null,

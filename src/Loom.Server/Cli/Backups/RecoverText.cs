@@ -1,6 +1,7 @@
 using System.Globalization;
 using Loom.Raft;
 using Loom.Server.Cli.Shell;
+using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;
 
@@ -28,6 +29,11 @@ internal static class RecoverText
         foreach (LoomSurvivor survivor in survivors)
         {
             Write(data, survivor);
+        }
+
+        foreach (SurvivingArchive archive in plan.Archives.DistinctBy(one => one with { Storage = null }))
+        {
+            Write(data, archive);
         }
 
         Conclude(data, survivors, plan);
@@ -93,6 +99,24 @@ internal static class RecoverText
         }
     }
 
+    private static void Write(DataWriter data, SurvivingArchive archive)
+    {
+        data.Fact("archive", $"{archive.Place}, as seen from {archive.Machine}");
+        if (archive.HasState)
+        {
+            data.Fact(
+                "log",
+                $"ends at entry {archive.LastIndex} of term {archive.LastTerm}, complete until {ArchiveErrors.Text(archive.Until)}"
+            );
+            data.Fact("state", $"revision {archive.Revision}");
+        }
+
+        if (archive.Problem is { } problem)
+        {
+            data.Fact("problem", problem);
+        }
+    }
+
     private static void Conclude(DataWriter data, IReadOnlyList<LoomSurvivor> survivors, LoomRecoveryPlan plan)
     {
         foreach (LoomSurvivor other in plan.PassedOver)
@@ -106,7 +130,12 @@ internal static class RecoverText
             return;
         }
 
-        data.Fact("best", $"{best.Path} of {best.Name}: its log reaches furthest, as an election would decide");
+        data.Fact(
+            "best",
+            plan.NewerArchive is { } newer
+                ? $"the archive in {newer.Place}: it has writes that {best.Path} of {best.Name} lacks"
+                : $"{best.Path} of {best.Name}: its log reaches furthest, as an election would decide"
+        );
         if (plan.HasQuorum)
         {
             data.Fact(
@@ -120,6 +149,11 @@ internal static class RecoverText
         if (plan.NotExamined.Count > 0)
         {
             data.Fact("not seen", $"{Join(plan.NotExamined, "")}: no directory and no report of them was given");
+        }
+
+        if (plan.Archives.Count == 0 && plan.MayLose)
+        {
+            data.Fact("no archive", "none was compared. If a lost member had one, name it with --archive PLACE");
         }
 
         data.Fact(
@@ -139,7 +173,7 @@ internal static class RecoverText
             data.Fact("unless", NoCopies);
         }
 
-        if (best.Revision > plan.CommittedRevision)
+        if (plan.NewerArchive is null && best.Revision > plan.CommittedRevision)
         {
             data.Fact(
                 "unconfirmed",
@@ -149,9 +183,9 @@ internal static class RecoverText
     }
 
     private static string Witnesses(LoomRecoveryPlan plan) =>
-        plan.Missing.Count == 0
-            ? "the end of the log cannot be read"
-            : $"{Join(plan.Missing, "")} could acknowledge them without these directories";
+        plan is { Missing.Count: 0, NewerArchive: not null } ? "the directories are older copies"
+        : plan.Missing.Count == 0 ? "the end of the log cannot be read"
+        : $"{Join(plan.Missing, "")} could acknowledge them without these directories";
 
     /// <summary>Joins names as "a, b and c". Returns <paramref name="none"/> if there are no names.</summary>
     public static string Join(IEnumerable<string> names, string none)

@@ -65,6 +65,7 @@ internal readonly struct CheckpointOutput(CheckpointReport report)
 /// </summary>
 internal sealed record RecoverOutput(
     JsonElement Directories,
+    JsonElement Archives,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Best,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? BestMachine,
     bool HasQuorum,
@@ -78,8 +79,9 @@ internal sealed record RecoverOutput(
     public static RecoverOutput Of(IReadOnlyList<LoomSurvivor> survivors, LoomRecoveryPlan plan) =>
         new(
             SurvivorJson.Of(survivors),
-            plan.Best?.Path,
-            plan.Best?.Machine,
+            SurvivorJson.Of(plan.Archives),
+            plan.NewerArchive?.Place ?? plan.Best?.Path,
+            plan.NewerArchive?.Machine ?? plan.Best?.Machine,
             plan.HasQuorum,
             plan.MayLose,
             plan.CommittedRevision,

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Backups;
@@ -11,20 +12,28 @@ namespace Loom.Server.Cli.Backups;
 /// </summary>
 internal static partial class SurvivorJson
 {
-    private const string Property = "directories";
-
     public static JsonElement Of(IReadOnlyList<LoomSurvivor> survivors) =>
         JsonSerializer.SerializeToElement(survivors, Survivors.Default.IReadOnlyListLoomSurvivor);
 
+    public static JsonElement Of(IReadOnlyList<SurvivingArchive> archives) =>
+        JsonSerializer.SerializeToElement(archives, Survivors.Default.IReadOnlyListSurvivingArchive);
+
     /// <summary>Reads the directories from a file with the output of <c>loom recover -o json</c>.</summary>
     /// <exception cref="CommandException">The file is not such a report.</exception>
-    public static IReadOnlyList<LoomSurvivor> Read(string path)
+    public static IReadOnlyList<LoomSurvivor> Read(string path) =>
+        Read(path, "directories", Survivors.Default.IReadOnlyListLoomSurvivor);
+
+    /// <summary>Reads the archives from such a file.</summary>
+    public static IReadOnlyList<SurvivingArchive> ReadArchives(string path) =>
+        Read(path, "archives", Survivors.Default.IReadOnlyListSurvivingArchive);
+
+    private static T Read<T>(string path, string property, JsonTypeInfo<T> type)
     {
         try
         {
             using FileStream file = File.OpenRead(path);
             using JsonDocument report = JsonDocument.Parse(file);
-            return report.RootElement.GetProperty(Property).Deserialize(Survivors.Default.IReadOnlyListLoomSurvivor)!;
+            return report.RootElement.GetProperty(property).Deserialize(type)!;
         }
         catch (Exception exception)
             when (exception
@@ -52,6 +61,7 @@ internal static partial class SurvivorJson
         Converters = [typeof(HexadecimalId), typeof(HexMember), typeof(Word<MemberRole>), typeof(Word<PlacementGoal>)]
     )]
     [JsonSerializable(typeof(IReadOnlyList<LoomSurvivor>))]
+    [JsonSerializable(typeof(IReadOnlyList<SurvivingArchive>))]
     private sealed partial class Survivors : JsonSerializerContext;
 
     private sealed class Word<T>() : JsonStringEnumConverter<T>(JsonNamingPolicy.SnakeCaseLower)

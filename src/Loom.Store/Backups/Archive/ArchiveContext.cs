@@ -20,6 +20,8 @@ internal sealed class ArchiveContext(StoreReplica replica, RaftNode node)
 
     public GuardedStorage Storage { get; } = BackupSettings.StorageOf(replica.Options);
 
+    public BackupNotes Notes { get; } = new(replica.Options.DataDirectory);
+
     public ILogger Log { get; } =
         (replica.Options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger(BackupEvents.Category);
 
@@ -39,6 +41,14 @@ internal sealed class ArchiveContext(StoreReplica replica, RaftNode node)
 
     /// <summary>Reads the key file again, so that a rotation needs no restart.</summary>
     public LoomBackupKeys? LoadKeys() => BackupSettings.Keys(replica.Options);
+
+    /// <summary>Writes into the data directory where the archive is, so that <c>loom recover</c> finds it.</summary>
+    public void NotePlace()
+    {
+        string place = Storage.IsFolder ? Path.GetFullPath(Storage.Location) : Storage.Location;
+        string keyFile = replica.Options.BackupKeyFile;
+        Notes.WriteArchive(new ArchiveNote(place, string.IsNullOrEmpty(keyFile) ? "" : Path.GetFullPath(keyFile)));
+    }
 
     /// <summary>Returns the description of a new file of this member, without its range and its date.</summary>
     public ArchiveFile NewFile(long generation) =>

@@ -49,7 +49,7 @@ internal static class ArchiveErrors
 
     public static LoomException NotReached(string place, ArchiveTarget target, ArchiveListing listing) =>
         Refused(
-            $"The archive in {place} does not reach {(target.Time is { } time ? Text(time) : $"revision {target.Revision}")}. {listing.DescribeReach()} Name a point in that time."
+            $"The archive in {place} does not reach {(target.Time is { } time ? Text(time) : $"revision {target.Revision ?? target.Until?.Revision}")}. {listing.DescribeReach()} Name a point in that time."
         );
 
     public static LoomException Hole(string place, string where, ArchiveListing listing) =>

@@ -26,6 +26,12 @@ internal sealed class ArchiveGeneration(IReadOnlyList<ArchiveFile> files)
     /// <summary>The last piece, or the last base if there is no piece.</summary>
     public ArchiveFile End => Pieces.Count > 0 ? Pieces[^1] : Bases[^1];
 
+    /// <summary>The file with the latest entry. That is <see cref="End"/>, unless a base is a moment ahead of it.</summary>
+    public ArchiveFile Newest => Bases is [.., var last] && last.Last > End.Last ? last : End;
+
+    /// <summary>The part of its files' names that identifies this generation, with which an operator gives it up.</summary>
+    public string Name => FormattableString.Invariant($"g{Number:d4}-{Cluster:x}");
+
     /// <summary>Whether a base and the pieces after it lead to the end without a hole.</summary>
     public bool IsRestorable => Bases.Count > 0 && HoleAfter(Bases[^1]) is null;
 

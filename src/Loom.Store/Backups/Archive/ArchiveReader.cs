@@ -123,7 +123,8 @@ internal sealed class ArchiveReader : IDisposable
     }
 
     /// <inheritdoc cref="SnapshotReplay.Capture"/>
-    public RaftSnapshot Capture() => replay.Capture();
+    public RaftSnapshot Capture(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>? describe = null) =>
+        replay.Capture(describe);
 
     public void Dispose() => Machine.Dispose();
 
@@ -181,10 +182,13 @@ internal sealed class ArchiveReader : IDisposable
         }
         else
         {
-            while (await LoadBatchAsync(token).ConfigureAwait(false))
+            long last = target.Until?.Last ?? long.MaxValue;
+            while (replay.Index < last && await LoadBatchAsync(token).ConfigureAwait(false))
             {
-                Apply(pending.Count);
+                Apply(pending.TakeWhile(entry => entry.Index <= last).Count());
             }
+
+            isReached = target.Until is null || replay.Index == last;
         }
 
         if (mismatch is not null)

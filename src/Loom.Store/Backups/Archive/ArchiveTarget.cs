@@ -12,10 +12,13 @@ internal sealed record ArchiveTarget
     /// <summary>The revision that is wanted, in place of a time.</summary>
     public long? Revision { get; init; }
 
+    /// <summary>The file whose last entry is wanted, in place of a time. A recovery has chosen it.</summary>
+    public ArchiveFile? Until { get; init; }
+
     /// <summary>The folder whose disk holds the state while it is read.</summary>
     public string ScratchDirectory { get; init; } = Path.GetTempPath();
 
-    public bool IsNewest => Time is null && Revision is null;
+    public bool IsNewest => Time is null && Revision is null && Until is null;
 
     /// <summary>Returns the base from which the replay starts.</summary>
     /// <exception cref="LoomException">The archive has no such base.</exception>
@@ -25,6 +28,12 @@ internal sealed record ArchiveTarget
         if (listing.IsContested && Cluster is null)
         {
             throw ArchiveErrors.Contested(place);
+        }
+
+        if (Until is { } until)
+        {
+            return listing.Find(until)?.Bases.LastOrDefault(start => start.Last <= until.Last)
+                ?? throw ArchiveErrors.Hole(place, $"no base comes before {until.Name}", listing);
         }
 
         ArchiveGeneration[] own = [.. listing.Generations.Where(one => Cluster is null || one.Cluster == Cluster)];

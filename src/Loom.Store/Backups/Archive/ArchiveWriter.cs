@@ -1,8 +1,6 @@
 using System.Diagnostics;
-using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Raft.Observers;
-using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Backups;
 
@@ -24,53 +22,6 @@ internal sealed class ArchiveWriter(ArchiveContext context, long generation, His
 
     /// <summary>The last piece that this writer has stored, or null if it has stored none.</summary>
     public ArchiveFile? LastPiece { get; private set; }
-
-    /// <summary>
-    /// Continues the newest generation, or starts the next one if this member cannot. Only a member with a
-    /// confirmation may do the latter, because any other may merely be behind. It then returns null.
-    /// </summary>
-    public static async Task<ArchiveWriter?> OpenAsync(
-        ArchiveContext context,
-        Confirmation? confirmed,
-        CancellationToken token
-    )
-    {
-        ArchiveListing listing = await ArchiveListing.ReadAsync(context.Storage, token).ConfigureAwait(false);
-        context.RequireOwner(listing);
-        if (
-            listing.Current is { } current
-            && await FindEndAsync(context, current, token).ConfigureAwait(false) is { } end
-        )
-        {
-            if (confirmed is not null && end.Index > context.Entries.LastIndex)
-            {
-                // Another member may have archived newer entries since the confirmation.
-                _ = await context.Node.ReadIndexAsync(token).ConfigureAwait(false);
-            }
-
-            if (context.Entries.Lineage.Contains(end) && context.Entries.ReadAfter(end.Index, 0) is not null)
-            {
-                return new ArchiveWriter(context, current.Number, end, current.End.Date);
-            }
-        }
-
-        if (confirmed is null || context.Entries.Lineage.PositionAt(context.Entries.LastIndex) is not { } start)
-        {
-            return null;
-        }
-
-        if (listing.Current is { } last && last.Cluster == start.Cluster)
-        {
-            context.Log.LogWarning(
-                BackupEvents.ArchiveGap,
-                "This member cannot continue the archive in {Place} after {Time}, and starts again with a new base. The times in between cannot be restored.",
-                context.Storage.Location,
-                ArchiveErrors.Text(last.End.Time)
-            );
-        }
-
-        return new ArchiveWriter(context, (listing.Current?.Number ?? 0) + 1, start, confirmed.Date);
-    }
 
     /// <summary>
     /// Stores all entries that are applied now. It does so without a confirmation too, because a member that has lost
@@ -101,43 +52,6 @@ internal sealed class ArchiveWriter(ArchiveContext context, long generation, His
             writtenAt = Stopwatch.GetTimestamp();
             isDue = false;
             context.Entries.KeepAfter(end.Index);
-        }
-    }
-
-    /// <summary>Returns where a generation ends, or null if it is another cluster's or its end cannot be used.</summary>
-    private static async Task<HistoryPosition?> FindEndAsync(
-        ArchiveContext context,
-        ArchiveGeneration current,
-        CancellationToken token
-    )
-    {
-        if (current.Cluster != context.Entries.Lineage.Cluster || current.End.IsBase)
-        {
-            return null;
-        }
-
-        try
-        {
-            return (
-                await PieceFile.ReadAsync(context.Storage, current.End, context.LoadKeys(), token).ConfigureAwait(false)
-            )[^1].End;
-        }
-        catch (RaftException exception) when (exception.Code == RaftErrorCode.Corruption)
-        {
-            return null;
-        }
-        catch (RaftException)
-        {
-            // Encryption may be switched on. But a member that lacks the key must not go on without it, or with another.
-            if (
-                await BackupFile.IdentifyAsync(context.Storage, current.End.Name, token).ConfigureAwait(false) is
-                { KeyId: not null }
-            )
-            {
-                throw;
-            }
-
-            return null;
         }
     }
 

@@ -37,8 +37,9 @@ internal sealed class Archiver : IAsyncDisposable
     private Task<OtherWriter?>? rival;
     private volatile ArchiveWriter? writer;
     private volatile ArchiveStatus? followed;
-    private volatile string? failure;
+    private volatile Exception? failure;
     private volatile bool isCandidate;
+    private bool isPlaceNoted;
     private long failures;
     private int failuresInRow;
     private int roundsToSkip;
@@ -98,7 +99,8 @@ internal sealed class Archiver : IAsyncDisposable
                 From = upkeep.From?.Time,
                 Until = own?.LastPiece?.Time,
                 LastPiece = own?.LastPiece?.Name,
-                Problem = failure ?? schedule.Problem,
+                Problem = failure?.Message ?? schedule.Problem,
+                IsAhead = failure is ArchiveAheadException,
                 Damage = upkeep.Damage,
             };
         return status with
@@ -145,7 +147,7 @@ internal sealed class Archiver : IAsyncDisposable
         catch (Exception exception) when (!token.IsCancellationRequested)
         {
             // Whether the last piece was stored is unknown, so the next round starts from a listing.
-            failure = exception.Message;
+            failure = exception;
             writer = null;
             followed = null;
             rival = null;
@@ -158,6 +160,7 @@ internal sealed class Archiver : IAsyncDisposable
 
     private async Task RoundAsync(CancellationToken token)
     {
+        NotePlace();
         if (!HasData())
         {
             Volatile.Write(ref safeAt, Stopwatch.GetTimestamp());
@@ -187,7 +190,7 @@ internal sealed class Archiver : IAsyncDisposable
 
         // This throws if the member's state is known to be wrong (rule S5).
         _ = context.Replica.Machine.Serving;
-        writer ??= await ArchiveWriter.OpenAsync(context, confirmed, token).ConfigureAwait(false);
+        writer ??= await OpenAsync(confirmed, token).ConfigureAwait(false);
         if (writer is not { } open)
         {
             return;
@@ -204,6 +207,31 @@ internal sealed class Archiver : IAsyncDisposable
             }
 
             schedule.StartIfDue(open, token);
+        }
+    }
+
+    private async Task<ArchiveWriter?> OpenAsync(Confirmation? confirmed, CancellationToken token)
+    {
+        ArchiveListing listing = await ArchiveListing.ReadAsync(context.Storage, token).ConfigureAwait(false);
+        return await new ArchiveOpening(context).OpenAsync(listing, confirmed, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Notes the place once the member has a cluster. Until then, its directory must count as unused.</summary>
+    private void NotePlace()
+    {
+        if (isPlaceNoted || context.Node.Status.ClusterId == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            context.NotePlace();
+            isPlaceNoted = true;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The member's own disk may be full, which must not stop the archive. The next round tries again.
         }
     }
 

@@ -3,6 +3,21 @@ namespace Loom.Store.Backups;
 /// <summary>A temporary file for decrypted data. It has no name, so not even a killed process leaves it behind.</summary>
 internal static class ScratchFile
 {
+    /// <summary>
+    /// Returns a folder on the disk of a data directory that need not exist yet. The temporary folder of a container may
+    /// be small, or in memory.
+    /// </summary>
+    public static string DirectoryNear(string dataDirectory)
+    {
+        string? directory = Path.GetFullPath(dataDirectory);
+        while (directory is not null && !Directory.Exists(directory))
+        {
+            directory = Path.GetDirectoryName(directory);
+        }
+
+        return directory ?? Path.GetTempPath();
+    }
+
     public static FileStream Create(string directory)
     {
         string path = Path.Combine(directory, $"loom-scratch-{Guid.NewGuid():N}");
