@@ -326,26 +326,56 @@ tests:
   - name: LoomBackupBehind
     interval: 1m
     input_series:
-      - {series: 'loom_backup_unarchived_seconds{job="loom", instance="a"}', values: 1x9 40x9 1x5}
+      - {series: 'loom_backup_unarchived_seconds{job="loom", instance="a"}', values: 0x9 40x9 0x5}
     alert_rule_test:
-      - {alertname: LoomBackupBehind, eval_time: 12m, exp_alerts: []}
+      - {alertname: LoomBackupBehind, eval_time: 9m, exp_alerts: []}
       - alertname: LoomBackupBehind
-        eval_time: 17m
+        eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, job: loom, instance: a}
             exp_annotations:
-              summary: New writes do not reach the archive of a.
+              summary: A restore with the keys of a would lack recent writes.
               description: Run loom doctor, which says why. The loss of all members would lose these writes.
       - {alertname: LoomBackupBehind, eval_time: 23m, exp_alerts: []}
+
+  - name: LoomBackupFailing
+    interval: 1m
+    input_series:
+      - {series: 'loom_backup_failing{job="loom", instance="a"}', values: 0x9 1x9 0x5}
+    alert_rule_test:
+      - {alertname: LoomBackupFailing, eval_time: 9m, exp_alerts: []}
+      - alertname: LoomBackupFailing
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, instance: a}
+            exp_annotations:
+              summary: Pieces, bases, merges or retention fail in the archive of a.
+              description: Run loom doctor, which says which of them, and why.
+      - {alertname: LoomBackupFailing, eval_time: 23m, exp_alerts: []}
+
+  - name: LoomBackupKeysDiffer
+    interval: 1m
+    input_series:
+      - {series: 'loom_backup_keys_differ{job="loom", instance="a"}', values: 0x9 1x9 0x5}
+    alert_rule_test:
+      - {alertname: LoomBackupKeysDiffer, eval_time: 9m, exp_alerts: []}
+      - alertname: LoomBackupKeysDiffer
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, instance: a}
+            exp_annotations:
+              summary: The backup keys of a differ from those of the archive or of another member.
+              description: Run loom doctor, which names the key. Give each member a key file with all keys.
+      - {alertname: LoomBackupKeysDiffer, eval_time: 23m, exp_alerts: []}
 
   - name: LoomBackupDamaged
     interval: 1m
     input_series:
       - {series: 'loom_backup_damaged{job="loom", instance="a"}', values: 0x9 1x9 0x5}
     alert_rule_test:
-      - {alertname: LoomBackupDamaged, eval_time: 12m, exp_alerts: []}
+      - {alertname: LoomBackupDamaged, eval_time: 9m, exp_alerts: []}
       - alertname: LoomBackupDamaged
-        eval_time: 17m
+        eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, job: loom, instance: a}
             exp_annotations:

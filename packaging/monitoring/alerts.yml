@@ -181,23 +181,6 @@ groups:
           summary: The {{ $labels.use }} of {{ $labels.instance }} has expired.
           description: New connections fail, and a member that restarts cannot return. Replace the files.
 
-      # Only members with a place for backups have these two metrics.
-      - alert: LoomBackupBehind
-        expr: loom_backup_unarchived_seconds > 30
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: New writes do not reach the archive of {{ $labels.instance }}.
-          description: Run loom doctor, which says why. The loss of all members would lose these writes.
-
-      - alert: LoomBackupDamaged
-        expr: loom_backup_damaged > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: A file of the archive of {{ $labels.instance }} has vanished or is damaged.
-          description: Run loom doctor, which names it. Find out what changes files there.
-
       - alert: LoomJobsDead
         expr: max by (job, queue) (loom_queue_jobs{state="dead"}) > 0
         for: 5m
@@ -245,3 +228,38 @@ groups:
         annotations:
           summary: The subscription {{ $labels.subscription }} of {{ $labels.job }} is behind, or no process runs it.
           description: Run loom doctor, which shows its last error.
+
+  # Only members with a place for backups have these metrics. An archive that decays harms nobody until it is needed,
+  # so nothing else shows it. With a scrape every 15 s, each of these alerts fires within a minute.
+  - name: loom-backups
+    interval: 5s
+    rules:
+      - alert: LoomBackupBehind
+        expr: loom_backup_unarchived_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: A restore with the keys of {{ $labels.instance }} would lack recent writes.
+          description: Run loom doctor, which says why. The loss of all members would lose these writes.
+
+      - alert: LoomBackupFailing
+        expr: loom_backup_failing > 0
+        for: 20s
+        labels: {severity: warning}
+        annotations:
+          summary: Pieces, bases, merges or retention fail in the archive of {{ $labels.instance }}.
+          description: Run loom doctor, which says which of them, and why.
+
+      - alert: LoomBackupKeysDiffer
+        expr: loom_backup_keys_differ > 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: The backup keys of {{ $labels.instance }} differ from those of the archive or of another member.
+          description: Run loom doctor, which names the key. Give each member a key file with all keys.
+
+      - alert: LoomBackupDamaged
+        expr: loom_backup_damaged > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A file of the archive of {{ $labels.instance }} has vanished or is damaged.
+          description: Run loom doctor, which names it. Find out what changes files there.

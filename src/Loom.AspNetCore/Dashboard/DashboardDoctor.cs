@@ -66,7 +66,7 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
                 ["encrypted"] = one.Root.Settings.GetValueOrDefault(nameof(LoomOptions.BackupKeyFile), "").Length > 0,
                 ["from"] = archive.From?.ToUnixTimeMilliseconds(),
                 ["behind"] = archive.UnarchivedSeconds,
-                ["problem"] = archive.Warning() ?? archive.Damage,
+                ["problem"] = archive.Warning() ?? archive.Damage ?? archive.KeyProblem,
             };
 
     private static JsonObject Describe(Examined one, CertificateReport certificate)

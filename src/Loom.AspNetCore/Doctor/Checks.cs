@@ -293,8 +293,8 @@ internal static class Checks
 
     public static readonly Check BackupFails = Add(
         "backup-fails",
-        "New writes do not reach the archive",
-        "Writing the archive fails, or it is more than 30 seconds behind. The cluster keeps serving, but the loss of all members would lose those writes.",
+        "Backups fail, or the archive is behind",
+        "Pieces, bases, merges or retention fail, or a restore would land more than 30 seconds back. The cluster keeps serving. But the loss of all members would lose the writes that are not archived, and without its upkeep the archive grows until a restore is slow or impossible.",
         "Fix the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
     );
 
@@ -317,6 +317,13 @@ internal static class Checks
         "A file of the archive has vanished or is damaged",
         "The times from that file until the next base cannot be restored. Loom writes a new base by itself, so later times can.",
         "Find out what changes files there, such as a lifecycle rule or a cleanup script. To see which times are left, run: loom backup list PLACE."
+    );
+
+    public static readonly Check BackupKeysDiffer = Add(
+        "backup-keys-differ",
+        "A member lacks a key of the archive",
+        "A key file was replaced and not extended, or a new key has not reached all members. A file cannot be restored without its key, and a member without that key cannot take over from the writer.",
+        "Put all keys into one file, with the newest last, and give it to each member and to your safe copy. No restart is needed. If a key is lost for good, this finding ends when its files expire."
     );
 
     public static readonly Check BackupsUnknown = Add(

@@ -110,6 +110,11 @@ internal static class SpaceRules
                 yield return Checks.BackupDamaged.Warning($"{name}: {damage}", name);
             }
         }
+
+        foreach (Examined one in cluster.Examined.Where(one => one.Root.Archive?.KeyProblem is not null))
+        {
+            yield return Checks.BackupKeysDiffer.Warning($"{one.Name}: {one.Root.Archive!.KeyProblem}", one.Name);
+        }
     }
 
     private static Finding? BackupPlace(ClusterView cluster)

@@ -15,6 +15,7 @@ internal static class BackupEvents
     public static readonly EventId BackupFailed = new(3504, nameof(BackupFailed));
     public static readonly EventId ArchiveGap = new(3505, nameof(ArchiveGap));
     public static readonly EventId ArchiveDamaged = new(3506, nameof(ArchiveDamaged));
+    public static readonly EventId LastWritesNotArchived = new(3507, nameof(LastWritesNotArchived));
     public static readonly EventId BackupRestored = new(3551, nameof(BackupRestored));
     public static readonly EventId BackupNotRestored = new(3552, nameof(BackupNotRestored));
     public static readonly EventId RestoreDiffers = new(3553, nameof(RestoreDiffers));

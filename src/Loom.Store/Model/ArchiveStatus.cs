@@ -21,10 +21,10 @@ internal sealed record ArchiveStatus
     /// <summary>The time until which the archive is complete, or null if that is not known.</summary>
     public DateTimeOffset? Until { get; init; }
 
-    /// <summary>For how many seconds acknowledged writes may be missing from what can be restored.</summary>
+    /// <summary>How many seconds back a restore would land, with the keys of this member.</summary>
     public double UnarchivedSeconds { get; init; }
 
-    /// <summary>Why writing fails, or null if it works.</summary>
+    /// <summary>Why writing or a part of the upkeep fails, or null if all works.</summary>
     public string? Problem { get; init; }
 
     /// <summary>Whether writing fails because the archive has writes that the cluster lacks.</summary>
@@ -32,6 +32,18 @@ internal sealed record ArchiveStatus
 
     /// <summary>What the storage has lost, or null if nothing is missing.</summary>
     public string? Damage { get; init; }
+
+    /// <summary>The ids of this member's keys, of which the last encrypts, or null if it has not looked yet.</summary>
+    public IReadOnlyList<string>? KeyIds { get; init; }
+
+    /// <summary>The ids of the keys that a restore of the present needs, or null if there is no such restore.</summary>
+    public IReadOnlyList<string>? NeededKeyIds { get; init; }
+
+    /// <summary>The ids of the keys that any file of the archive needs, or null if that is not known.</summary>
+    public IReadOnlyList<string>? StoredKeyIds { get; init; }
+
+    /// <summary>How the keys of this member differ from those of the archive or of another member, or null.</summary>
+    public string? KeyProblem { get; init; }
 
     /// <summary>Whether this member is the writer, and keeps up.</summary>
     public bool IsWriting { get; init; }

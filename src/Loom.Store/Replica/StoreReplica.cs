@@ -136,6 +136,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// </summary>
     public IAsyncDisposable? Backups { get; set; }
 
+    /// <summary>Archives what the node has applied while it closed. It ends within a second, and never fails.</summary>
+    public Func<Task> ArchiveRest { private get; set; } = static () => Task.CompletedTask;
+
     /// <summary>The state of the continuous backups, or null if this replica has no place for them.</summary>
     public ArchiveStatus? Archive => ReadArchive?.Invoke();
 
@@ -295,6 +298,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             )
             .ConfigureAwait(false);
         await node.DisposeAsync().ConfigureAwait(false);
+        await ArchiveRest().ConfigureAwait(false);
         Scratch?.Dispose();
         metrics?.Dispose();
         Machine.Waiters.Close();
@@ -324,7 +328,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             return [.. own, NodeErrors.ImportRuns];
         }
 
-        return Archive is { } archive ? [.. own, .. new[] { archive.Warning(), archive.Damage }.OfType<string>()] : own;
+        return Archive is { } archive
+            ? [.. own, .. new[] { archive.Warning(), archive.Damage, archive.KeyProblem }.OfType<string>()]
+            : own;
     }
 
     /// <summary>

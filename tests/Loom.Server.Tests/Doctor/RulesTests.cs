@@ -274,6 +274,11 @@ internal sealed class RulesTests
             p => p["b"].Root!.Archive = new() { Problem = "It has more.", IsAhead = true },
             "Critical archive-ahead b"
         ),
+        (
+            "a key is missing",
+            p => p["b"].Root!.Archive = new() { KeyProblem = "Gone." },
+            "Warning backup-keys-differ b"
+        ),
         ("a piece has vanished", p => p["b"].Root!.Archive = new() { Damage = "Lost." }, "Warning backup-damaged b"),
         ("a voter knows the backups", p => p["b"].Root!.Archive = new(), ""),
         ("other timeout", p => p["b"].Root!.Settings["ElectionTimeout"] = "2 s", "Warning settings-differ"),

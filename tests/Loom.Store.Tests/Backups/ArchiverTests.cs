@@ -153,12 +153,13 @@ internal sealed class ArchiverTests : BackupFolderTest
         options.ArchivePace = Fast with { UpkeepRounds = 4, MinLogBytes = 500_000 };
         await using LoomStore store = await OpenAsync(options);
         LoomBackupKeys.Rotate(KeyFile);
+        await Wait.UntilAsync(() => Archived().Count(file => file.IsBase) == 2);
 
         await store.PutAsync("large"u8.ToArray(), new byte[1 << 20]);
-        await Wait.UntilAsync(() => Archived().Count(file => file.IsBase) == 2);
+        await Wait.UntilAsync(() => Archived().Count(file => file.IsBase) == 3);
         await store.DeleteAsync("large");
         await store.Maintenance.EraseAsync();
-        await Wait.UntilAsync(() => Archived().Count(file => file.IsBase) == 3);
+        await Wait.UntilAsync(() => Archived().Count(file => file.IsBase) == 4);
 
         LoomBackupReport last = await LoomBackup.VerifyAsync(PathOf(Archived().Last(file => file.IsBase)), Keys);
         Assert.That(last.SizeBytes, Is.LessThan(100_000));

@@ -18,6 +18,9 @@ internal sealed class FaultyStorage(string location = "memory://backups") : Loom
 
     public Func<string, Stream, Task>? Write { get; set; }
 
+    /// <summary>Runs before a file is deleted.</summary>
+    public Func<string, Task> Delete { get; set; } = _ => Task.CompletedTask;
+
     /// <summary>Gets the final name, and the content of the temporary file.</summary>
     public Func<string, byte[], Task>? Publish { get; set; }
 
@@ -72,6 +75,7 @@ internal sealed class FaultyStorage(string location = "memory://backups") : Loom
     public override async Task DeleteAsync(string name, CancellationToken cancellationToken)
     {
         await Before("Delete", cancellationToken);
+        await Delete(name);
         await Inner.DeleteAsync(name, cancellationToken);
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Threading.Channels;
 using Loom.Raft;
 using Loom.Raft.Host;
@@ -20,6 +21,8 @@ internal sealed class ArchiveContext(StoreReplica replica, RaftNode node)
 
     public GuardedStorage Storage { get; } = BackupSettings.StorageOf(replica.Options);
 
+    public ArchiveKeys Keys { get; } = new(replica.Options);
+
     public BackupNotes Notes { get; } = new(replica.Options.DataDirectory);
 
     public ILogger Log { get; } =
@@ -39,8 +42,20 @@ internal sealed class ArchiveContext(StoreReplica replica, RaftNode node)
     /// <summary>The cluster time, in seconds.</summary>
     public long Elapsed => replica.ClusterTime / 1_000_000_000;
 
-    /// <summary>Reads the key file again, so that a rotation needs no restart.</summary>
-    public LoomBackupKeys? LoadKeys() => BackupSettings.Keys(replica.Options);
+    /// <summary>The <see cref="Stopwatch"/> timestamp at which the cluster time began.</summary>
+    public long TimestampOfStart => TimestampOf(Date - (replica.ClusterTime / 1_000_000));
+
+    /// <summary>Returns the <see cref="Stopwatch"/> timestamp of an agreed date in the past.</summary>
+    public long TimestampOf(long date) =>
+        Stopwatch.GetTimestamp() - (long)(Math.Max(0, Date - date) / 1000.0 * Stopwatch.Frequency);
+
+    /// <summary>Returns the files that retention deletes now, or would delete in <paramref name="margin"/> seconds.</summary>
+    public List<ArchiveFile> Expired(ArchiveListing listing, long margin = 0) =>
+        ArchivePlan.Expired(
+            listing,
+            Entries.Lineage,
+            Elapsed + margin - (replica.Options.BackupKeepDays * Pace.DaySeconds)
+        );
 
     /// <summary>Writes into the data directory where the archive is, so that <c>loom recover</c> finds it.</summary>
     public void NotePlace()

@@ -13,7 +13,13 @@ internal sealed class ArchiveCursor(
 {
     private const int MaxListings = 4;
 
-    private Queue<ArchiveFile> pieces = new(first.Find(start)!.PiecesAfter(start.Last));
+    // An empty piece from before the base adds nothing, and may have a key that the base has made unnecessary.
+    private Queue<ArchiveFile> pieces = new(
+        first
+            .Find(start)!
+            .PiecesAfter(start.Last)
+            .SkipWhile(piece => piece.Last == start.Last && piece.Date <= start.Date)
+    );
     private Queue<ArchiveBatch> batches = [];
     private ArchiveFile current = start;
     private long goodUntil = start.Date;

@@ -72,7 +72,8 @@ internal sealed class ArchiveGeneration(IReadOnlyList<ArchiveFile> files)
         }
     }
 
-    private ArchiveFile EndFrom(ArchiveFile start) => PiecesAfter(start.Last).LastOrDefault(start);
+    /// <summary>Returns the last file that a replay from a base reaches.</summary>
+    public ArchiveFile EndFrom(ArchiveFile start) => PiecesAfter(start.Last).LastOrDefault(start);
 
     private static List<ArchiveFile> InOrder(IEnumerable<ArchiveFile> all)
     {

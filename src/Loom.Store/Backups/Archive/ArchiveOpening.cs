@@ -39,6 +39,7 @@ internal sealed class ArchiveOpening(ArchiveContext context)
             bool lacksWrites = Lacks(current, newest);
             if (!lacksWrites && end is not null && CanContinue(current, end))
             {
+                context.Keys.NotePiece(current.End, end.KeyId);
                 return new ArchiveWriter(context, current.Number, end.Position, current.End.Date);
             }
 
@@ -58,7 +59,7 @@ internal sealed class ArchiveOpening(ArchiveContext context)
         CancellationToken token
     )
     {
-        LoomBackupKeys? keys = context.LoadKeys();
+        LoomBackupKeys? keys = context.Keys.Load();
         try
         {
             return await ArchiveEnd.ReadAsync(context.Storage, file, keys, token).ConfigureAwait(false);

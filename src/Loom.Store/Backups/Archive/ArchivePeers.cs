@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -23,6 +24,9 @@ internal sealed class ArchivePeers(ArchiveContext context, Func<ArchiveStatus> o
     private readonly IDisposable handler = context.Node.Rpc.Handle(Topic, (_, _) =>
         ValueTask.FromResult(JsonSerializer.SerializeToUtf8Bytes(own(), ArchiveJson.Default.ArchiveStatus))
     );
+
+    // The key with which each member that names the same place encrypts, or "", and when it has said so.
+    private readonly ConcurrentDictionary<MemberId, (string Key, long HeardAt)> newestKeys = [];
 
     // The writer whose piece this member has found in its own place.
     private (MemberId Id, string Place)? verified;
@@ -72,6 +76,25 @@ internal sealed class ArchivePeers(ArchiveContext context, Func<ArchiveStatus> o
         return null;
     }
 
+    /// <summary>Returns a member that has lately said that it encrypts with another key than this one, or null.</summary>
+    /// <param name="own">The id of this member's newest key, or "" if it has none.</param>
+    public (string Name, string Key)? FindOtherKey(string own)
+    {
+        foreach ((MemberId id, (string key, long heardAt)) in newestKeys)
+        {
+            if (Stopwatch.GetElapsedTime(heardAt) > context.Pace.Silence)
+            {
+                newestKeys.TryRemove(new(id, (key, heardAt)));
+            }
+            else if (key != own && context.Node.Configuration.Find(id) is { } member)
+            {
+                return (member.Label, key);
+            }
+        }
+
+        return null;
+    }
+
     public void Dispose() => handler.Dispose();
 
     private async Task<OtherWriter?> AskAsync(MemberId member, CancellationToken token)
@@ -83,6 +106,11 @@ internal sealed class ArchivePeers(ArchiveContext context, Func<ArchiveStatus> o
         ArchiveStatus? status = response.Problem is null
             ? ReportJson.Read(response.Bytes.Span, ArchiveJson.Default.ArchiveStatus)
             : null;
+        if (status is { KeyIds: { } keys } && status.Place == context.Storage.Location)
+        {
+            newestKeys[member] = (keys is [.., var newest] ? newest : "", Stopwatch.GetTimestamp());
+        }
+
         return status is { IsWriting: true } ? new OtherWriter(status, asked) : null;
     }
 }

@@ -44,9 +44,14 @@ internal static class ArchivePlan
     /// Returns the runs of small pieces that should each become one piece. Without merges, a week would have 600,000
     /// files. A piece joins only later ones that are together as large, so each byte is rewritten only a few times.
     /// </summary>
-    public static IEnumerable<ArchiveFile[]> Merges(ArchiveGeneration generation)
+    /// <param name="generation">The generation.</param>
+    /// <param name="isReadable">Returns false for a piece that must be left alone. Those around it are still merged.</param>
+    public static IEnumerable<ArchiveFile[]> Merges(
+        ArchiveGeneration generation,
+        Func<ArchiveFile, bool>? isReadable = null
+    )
     {
-        foreach (List<ArchiveFile> run in Runs(generation))
+        foreach (List<ArchiveFile> run in Runs(generation, isReadable ?? (_ => true)))
         {
             long rest = run.Sum(piece => piece.Bytes);
             int first = 0;
@@ -71,19 +76,26 @@ internal static class ArchivePlan
             .SkipLast(1);
 
     /// <summary>Splits the pieces at each hole, at the size of a full piece, and at each base, for retention.</summary>
-    private static IEnumerable<List<ArchiveFile>> Runs(ArchiveGeneration generation)
+    private static IEnumerable<List<ArchiveFile>> Runs(ArchiveGeneration generation, Func<ArchiveFile, bool> isReadable)
     {
         List<ArchiveFile> run = [];
         long bytes = 0;
-        foreach (ArchiveFile piece in generation.Pieces.SkipLast(UnmergedPieces))
+        int basesPassed = 0;
+        foreach (ArchiveFile piece in generation.Pieces.SkipLast(UnmergedPieces).Where(isReadable))
         {
+            int basesBefore = basesPassed;
+            while (basesPassed < generation.Bases.Count && generation.Bases[basesPassed].Last <= piece.Last)
+            {
+                basesPassed++;
+            }
+
             if (
                 run is [.., var last]
                 && (
                     piece.After > last.Last
                     || run.Count == MaxMergedPieces
                     || bytes + piece.Bytes > PieceFile.FullBytes
-                    || generation.Bases.Any(one => last.Last < one.Last && one.Last <= piece.Last)
+                    || basesPassed > basesBefore
                 )
             )
             {

@@ -44,7 +44,9 @@ internal sealed class ArchiveWriter(ArchiveContext context, long generation, His
                 Last = batches[^1].End.Index,
                 Date = batches[^1].CompleteUntil,
             };
-            long bytes = await pieces.WriteAsync(piece, batches, context.LoadKeys(), token).ConfigureAwait(false);
+            LoomBackupKeys? keys = context.Keys.Load();
+            long bytes = await pieces.WriteAsync(piece, batches, keys, token).ConfigureAwait(false);
+            context.Keys.NotePiece(piece, keys?.Newest.Id);
             end = batches[^1].End;
             completeUntil = piece.Date;
             LastPiece = piece with { Bytes = bytes };

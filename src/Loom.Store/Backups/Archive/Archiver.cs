@@ -22,11 +22,12 @@ internal sealed class Archiver : IAsyncDisposable
     private static readonly TimeSpan TakeoverAfter = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ConfirmationWait = TimeSpan.FromMilliseconds(400);
     private static readonly TimeSpan LastRoundTimeout = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan ClosingPieceTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(0.5);
 
     private readonly ArchiveContext context;
     private readonly ArchivePeers peers;
-    private readonly ArchiveUpkeep upkeep;
+    private readonly ArchiveSurvey survey;
     private readonly UpkeepSchedule schedule;
     private readonly PeriodicTimer timer;
     private readonly CancellationTokenSource closing = new();
@@ -40,6 +41,14 @@ internal sealed class Archiver : IAsyncDisposable
     private volatile Exception? failure;
     private volatile bool isCandidate;
     private bool isPlaceNoted;
+    private bool hasRestToArchive;
+
+    // The newest piece that this member has written or heard of, and may continue when it stops.
+    private volatile ArchiveFile? known;
+
+    // The end of the archive as this member has found it, until its first round has succeeded.
+    private long? foundUntil;
+    private bool hasBeenSafe;
     private long failures;
     private int failuresInRow;
     private int roundsToSkip;
@@ -51,27 +60,17 @@ internal sealed class Archiver : IAsyncDisposable
     public Archiver(StoreReplica replica, RaftNode node)
     {
         context = new ArchiveContext(replica, node);
-        upkeep = new ArchiveUpkeep(context);
-        schedule = new UpkeepSchedule(context, upkeep, Report);
+        survey = new ArchiveSurvey(context);
+        schedule = new UpkeepSchedule(context, survey, Report);
         peers = new ArchivePeers(context, Status);
         timer = new PeriodicTimer(context.Pace.Round);
         replica.ReadArchive = Status;
-        _ = replica.Meter?.CreateObservableGauge(
-            "loom.backup.unarchived",
-            () => Status().UnarchivedSeconds,
-            "s",
-            "How far the archive is behind: the writes of this time would be lost with all members."
-        );
-        _ = replica.Meter?.CreateObservableGauge(
-            "loom.backup.damaged",
-            () => Status().Damage is null ? 0 : 1,
-            description: "1 if a file of the archive has vanished or is damaged."
-        );
-        _ = replica.Meter?.CreateObservableCounter(
-            "loom.backup.failures",
-            () => Volatile.Read(ref failures),
-            description: "Attempts to write the archive that failed since this member started."
-        );
+        replica.ArchiveRest = ArchiveRestAsync;
+        if (replica.Meter is { } meter)
+        {
+            ArchiveMetrics.Register(meter, Status, () => Volatile.Read(ref failures));
+        }
+
         CancellationToken token = closing.Token;
         running = Task.Run(() => RunAsync(token), token);
     }
@@ -87,32 +86,86 @@ internal sealed class Archiver : IAsyncDisposable
             .Replica.DroppedErrors.AwaitAsync(running.WaitAsync(CancelTimeout), "write the archive")
             .ConfigureAwait(false);
         closing.Dispose();
+
+        // The hash of a state that is known to be wrong would make a restore refuse the last piece (rule S5).
+        hasRestToArchive = HasData() && !context.Replica.Machine.Current.IsCondemned;
+    }
+
+    private async Task ArchiveRestAsync()
+    {
+        if (!hasRestToArchive)
+        {
+            return;
+        }
+
+        using CancellationTokenSource limit = new(ClosingPieceTimeout);
+        CancellationToken token = limit.Token;
+        try
+        {
+            await Task.Run(() => ClosingPiece.WriteAsync(context, known, token), token)
+                .WaitAsync(token)
+                .ConfigureAwait(false);
+        }
+        catch (Exception exception)
+        {
+            context.Log.LogWarning(
+                BackupEvents.LastWritesNotArchived,
+                "This member has stopped, and could not archive its last writes in {Place}. Another member, or its next start, does that. {Reason}",
+                context.Storage.Location,
+                token.IsCancellationRequested ? "The storage has not responded in time." : exception.Message
+            );
+        }
     }
 
     private ArchiveStatus Status()
     {
         ArchiveWriter? own = writer;
+        ArchiveReach reach = survey.Reach;
         ArchiveStatus status = followed
             ?? new ArchiveStatus
             {
                 Writer = own is null ? null : context.Replica.Options.Name,
-                From = upkeep.From?.Time,
+                From = reach.From?.Time,
                 Until = own?.LastPiece?.Time,
                 LastPiece = own?.LastPiece?.Name,
                 Problem = failure?.Message ?? schedule.Problem,
                 IsAhead = failure is ArchiveAheadException,
-                Damage = upkeep.Damage,
+                Damage = survey.Damage,
+                NeededKeyIds = reach.NewestBase is { } start ? context.Keys.NeededFrom(start) : null,
+                StoredKeyIds = context.Keys.Stored,
             };
+        long landsAt = Math.Min(Volatile.Read(ref safeAt), reach.EndsAt ?? long.MaxValue);
         return status with
         {
             Place = context.Storage.Location,
             IsEncrypted = !string.IsNullOrEmpty(context.Replica.Options.BackupKeyFile),
-            UnarchivedSeconds = Stopwatch.GetElapsedTime(Volatile.Read(ref safeAt)).TotalSeconds,
+            KeyIds = context.Keys.Held,
+            KeyProblem = KeyProblem(status.StoredKeyIds ?? []),
+            UnarchivedSeconds = Stopwatch.GetElapsedTime(landsAt).TotalSeconds,
             IsWriting =
                 isCandidate
                 && failure is null
                 && Stopwatch.GetElapsedTime(Volatile.Read(ref progressAt)) < TakeoverAfter,
         };
+    }
+
+    private string? KeyProblem(IReadOnlyList<string> stored)
+    {
+        if (context.Keys.Held is not { } held)
+        {
+            return null;
+        }
+
+        if (context.Keys.Lacking(stored) is [_, ..] lacking)
+        {
+            return $"The archive in {context.Storage.Location} has files that need the key {string.Join(" and ", lacking)}, which this member lacks.";
+        }
+
+        string own = held is [.., var newest] ? newest : "";
+        static string Text(string id) => id.Length == 0 ? "no key" : $"the key {id}";
+        return peers.FindOtherKey(own) is var (name, other)
+            ? $"This member encrypts backups with {Text(own)}, and {name} with {Text(other)}."
+            : null;
     }
 
     private async Task RunAsync(CancellationToken token)
@@ -134,7 +187,7 @@ internal sealed class Archiver : IAsyncDisposable
             await TryRoundAsync(token).ConfigureAwait(false);
         }
 
-        await schedule.Running.ConfigureAwait(false);
+        await schedule.FinishAsync().ConfigureAwait(false);
     }
 
     private async Task TryRoundAsync(CancellationToken token)
@@ -150,11 +203,18 @@ internal sealed class Archiver : IAsyncDisposable
             failure = exception;
             writer = null;
             followed = null;
+            known = null;
             rival = null;
             isCandidate = false;
             failuresInRow++;
             roundsToSkip = Math.Min(failuresInRow / 3, MaxSkippedRounds);
-            Report(exception);
+            Report(exception.Message);
+
+            // A restart must not make an old archive look fresh.
+            if (!hasBeenSafe && foundUntil is { } date)
+            {
+                Volatile.Write(ref safeAt, context.TimestampOf(date));
+            }
         }
     }
 
@@ -167,6 +227,7 @@ internal sealed class Archiver : IAsyncDisposable
             return;
         }
 
+        _ = context.Keys.Load();
         if (await FindOtherWriterAsync(token).ConfigureAwait(false) is { } other)
         {
             Follow(other);
@@ -178,11 +239,12 @@ internal sealed class Archiver : IAsyncDisposable
             writer is not null
             && (
                 writer == schedule.Outdated
-                || !await upkeep.StillHasAsync(writer.LastPiece, token).ConfigureAwait(false)
+                || !await survey.StillHasAsync(writer.LastPiece, token).ConfigureAwait(false)
             )
         )
         {
             writer = null;
+            known = null;
             schedule.Reset();
         }
 
@@ -197,13 +259,18 @@ internal sealed class Archiver : IAsyncDisposable
         }
 
         await open.AppendAsync(confirmed, token).ConfigureAwait(false);
+        known = open.LastPiece ?? known;
         failure = null;
         if (confirmed is not null)
         {
             Volatile.Write(ref progressAt, Stopwatch.GetTimestamp());
-            if (upkeep.From?.Generation == open.Generation)
+            if (
+                survey.Reach.NewestBase is { } start
+                && start.Generation == open.Generation
+                && context.Keys.Lacking(context.Keys.NeededFrom(start)).Length == 0
+            )
             {
-                Volatile.Write(ref safeAt, confirmed.Timestamp);
+                NoteSafe(confirmed.Timestamp);
             }
 
             schedule.StartIfDue(open, token);
@@ -213,6 +280,7 @@ internal sealed class Archiver : IAsyncDisposable
     private async Task<ArchiveWriter?> OpenAsync(Confirmation? confirmed, CancellationToken token)
     {
         ArchiveListing listing = await ArchiveListing.ReadAsync(context.Storage, token).ConfigureAwait(false);
+        foundUntil = listing.Current?.End.Date;
         return await new ArchiveOpening(context).OpenAsync(listing, confirmed, token).ConfigureAwait(false);
     }
 
@@ -290,11 +358,33 @@ internal sealed class Archiver : IAsyncDisposable
         confirming = null;
         followed = other.Status;
         schedule.Reset();
-        if (other.Status.LastPiece is { } name && ArchiveFile.Parse(name) is { } piece)
+        survey.Forget();
+        if (other.Status.LastPiece is not { } name || ArchiveFile.Parse(name) is not { } piece)
         {
-            context.Entries.KeepAfter(piece.Last);
-            Volatile.Write(ref safeAt, other.SafeAt);
+            return;
         }
+
+        context.Entries.KeepAfter(piece.Last);
+
+        // A piece with another key, or with none, could keep the next writer or a restore from reading the archive.
+        bool isSameKey = other.Status.KeyIds?.TakeLast(1).SequenceEqual(context.Keys.Held!.TakeLast(1)) == true;
+        known = isSameKey && piece.Cluster == context.Entries.Lineage.Cluster ? piece : null;
+        IReadOnlyList<string> stored = other.Status.StoredKeyIds ?? [];
+        if (stored.Count > 0 && context.Keys.Lacking(stored).Length == stored.Count)
+        {
+            // No key of this member opens any file.
+            NoteSafe(context.TimestampOfStart);
+        }
+        else if (context.Keys.Lacking(other.Status.NeededKeyIds ?? []).Length == 0)
+        {
+            NoteSafe(other.SafeAt);
+        }
+    }
+
+    private void NoteSafe(long timestamp)
+    {
+        hasBeenSafe = true;
+        Volatile.Write(ref safeAt, timestamp);
     }
 
     /// <summary>Asks a quorum how far the log goes. A slow response is used in a later round.</summary>
@@ -329,7 +419,7 @@ internal sealed class Archiver : IAsyncDisposable
         }
     }
 
-    private void Report(Exception exception)
+    private void Report(string reason)
     {
         _ = Interlocked.Increment(ref failures);
         if (failureLine.TryTake(MonotonicClock.Nanoseconds))
@@ -338,7 +428,7 @@ internal sealed class Archiver : IAsyncDisposable
                 BackupEvents.BackupFailed,
                 "Backups into {Place} fail. The member keeps serving, and tries again. {Reason}",
                 context.Storage.Location,
-                exception.Message
+                reason
             );
         }
     }
