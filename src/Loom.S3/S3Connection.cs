@@ -50,6 +50,9 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
                     $"{failed} within the timeout of {url.TimeoutText}. Check the server and the network, or raise timeout= in the URL.",
                     new TimeoutException()
                 )
+                {
+                    IsTransient = true,
+                }
                 : Explain(failed, exception);
         }
     }
@@ -120,7 +123,11 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
             } => new FileNotFoundException($"{failed}: there is no such object."),
             AmazonS3Exception { StatusCode: > 0 } refusal => new S3Exception(
                 $"{failed}: the server responded {(int)refusal.StatusCode} {refusal.ErrorCode}. {Advice(refusal)}"
-            ),
+            )
+            {
+                IsTransient =
+                    refusal.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests,
+            },
             AmazonClientException or AmazonSecurityTokenServiceException => new S3Exception(
                 $"{failed}: no usable credentials or no region were found. Set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, or check the profile or the role."
             ),
@@ -129,7 +136,10 @@ internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
                         and (IOException or HttpRequestException or SocketException or AuthenticationException) =>
                 new S3Exception(
                     $"{failed}: {UserInUrl().Replace(cause.Message, "://").TrimEnd('.')}. Check the endpoint and the network."
-                ),
+                )
+                {
+                    IsTransient = cause is not AuthenticationException,
+                },
             _ => new S3Exception(
                 $"{failed}: {exception.GetBaseException().GetType().Name}. Check the endpoint and the credentials."
             ),

@@ -36,7 +36,7 @@ public static partial class LoomBackup
     /// <exception cref="LoomException">
     /// <see cref="LoomErrorCode.TargetExists"/> if the data directory is in use. <see cref="LoomErrorCode.Corruption"/>
     /// if the backup is damaged. <see cref="LoomErrorCode.CannotOpen"/> if the member's options contradict each other,
-    /// the key file does not fit, or a newer version of Loom made the backup.
+    /// the key file does not fit, an erase came after that state, or a newer version of Loom made the backup.
     /// </exception>
     /// <exception cref="IOException">
     /// The backup cannot be read, or the directory cannot be written. What was written is removed; if that fails too,
@@ -78,7 +78,7 @@ public static partial class LoomBackup
     /// <exception cref="LoomException">
     /// <see cref="LoomErrorCode.TargetExists"/> if the data directory is in use. <see cref="LoomErrorCode.Corruption"/>
     /// if the backup is damaged. <see cref="LoomErrorCode.CannotOpen"/> if the member's options contradict each other,
-    /// the key file does not fit, or a newer version of Loom made the backup.
+    /// the key file does not fit, an erase came after that state, or a newer version of Loom made the backup.
     /// </exception>
     /// <exception cref="IOException">
     /// The backup cannot be read, or the directory cannot be written. What was written is removed; if that fails too,
@@ -118,21 +118,19 @@ public static partial class LoomBackup
                 throw NodeErrors.TargetExists(copy.DataDirectory);
             }
 
-            ArchiveTarget target = TargetOf(copy, options);
+            RestoreProgress progress = options.Steps ?? new RestoreProgress(options.Progress);
+            ArchiveTarget target = TargetOf(copy, options) with { Progress = progress };
             ulong? replaces = options.ReplacesCluster ?? BackupSettings.ClusterId(copy.ReplacesCluster);
             await RequireAllowedAsync(source, target, replaces, copy, options, cancellationToken).ConfigureAwait(false);
 
-            // The first half of the work verifies the backup, and the second half writes the directory.
-            long size = source.IsArchive
-                ? 0
-                : await source.Storage.GetSizeAsync(source.Name, cancellationToken).ConfigureAwait(false);
-            void Report(long bytes) =>
-                options.Progress?.Report(Math.Min(1, bytes / (Math.Max(1, size) * (options.DryRun ? 1.0 : 2.0))));
             using BackupState state = await BackupState
-                .OpenAsync(source, target, BackupSettings.Keys(copy), Report, cancellationToken)
+                .OpenAsync(source, target, BackupSettings.Keys(copy), cancellationToken)
                 .ConfigureAwait(false);
             InspectedBackup backup = state.Backup;
-            size = backup.Report.SizeBytes;
+            if (!options.WithErased && !copy.RestoreWithErased && !(source.IsArchive && target.IsNewest))
+            {
+                await RequireNoLaterEraseAsync(source, backup, copy, progress, cancellationToken).ConfigureAwait(false);
+            }
 
             // Clients have seen the revisions after the restored time too, so the bump counts from the highest one.
             ReplacedCluster? replaced = replaces is { } id
@@ -156,10 +154,12 @@ public static partial class LoomBackup
                     replaced?.Lineage
                 );
                 WriteNotes(source, target, replaces, copy, options);
-                await MakeAsync(restoration, state, copy, header, bytes => Report(size + bytes), cancellationToken)
+                progress.Begin("writing the data directory", backup.Report.SizeBytes, until: 1);
+                await MakeAsync(restoration, state, copy, header, progress.Advance, cancellationToken)
                     .ConfigureAwait(false);
             }
 
+            progress.Complete();
             return new LoomRestoreReport
             {
                 Backup = backup.Report,
@@ -273,6 +273,23 @@ public static partial class LoomBackup
             throw ArchiveErrors.Refused(
                 $"Say what this restore is for, in the same way on each member. If the cluster {end.Cluster:x} is lost (LoomOptions.ReplacesCluster), add --replaces {end.Cluster:x}. For a copy, name one time (LoomOptions.RestoreAt), such as --restore-at {ArchiveErrors.Text(end.Time)} (loom backup restore: --at)."
             );
+        }
+    }
+
+    private static async Task RequireNoLaterEraseAsync(
+        BackupSource source,
+        InspectedBackup backup,
+        LoomOptions member,
+        RestoreProgress progress,
+        CancellationToken token
+    )
+    {
+        if (await ReplacedCluster.FindArchiveAsync(source, member, token).ConfigureAwait(false) is var (storage, _))
+        {
+            progress.Begin("looking for a later erase", 0, until: source.IsArchive ? 0.8 : 0.5);
+            await new LaterErase(storage, BackupSettings.Keys(member), backup)
+                .RequireNoneAsync(token)
+                .ConfigureAwait(false);
         }
     }
 

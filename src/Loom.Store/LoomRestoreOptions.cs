@@ -1,3 +1,5 @@
+using Loom.Store.Backups;
+
 namespace Loom.Administration;
 
 /// <summary>
@@ -21,6 +23,15 @@ public sealed class LoomRestoreOptions
     /// <summary>The revision whose state is restored from an archive, in place of <see cref="Time"/>.</summary>
     public Revision? Revision { get; init; }
 
+    /// <summary>
+    /// Whether a state may be restored although the archive shows a later erase, so that erased values may come back.
+    /// <see cref="LoomOptions.RestoreWithErased"/> allows that too.
+    /// </summary>
+    public bool WithErased { get; init; }
+
+    /// <summary>Gets the steps of the restore, in place of <see cref="Progress"/>.</summary>
+    internal RestoreProgress? Steps { get; init; }
+
     /// <summary>Whether the caller has just found that the cluster can be replaced.</summary>
     internal bool IsObstacleChecked { get; init; }
 
@@ -43,8 +54,8 @@ public sealed class LoomRestoreOptions
     public bool DryRun { get; init; }
 
     /// <summary>
-    /// Receives the share of the work that is done, from 0 to 1, on threads of the pool. The first half verifies the
-    /// backup, and the second half writes the data directory.
+    /// Receives the share of the work that is done, from 0 to 1, on threads of the pool. That work is to verify
+    /// the backup, to replay the log of an archive, and to write the data directory.
     /// </summary>
     public IProgress<double>? Progress { get; init; }
 }

@@ -13,6 +13,7 @@ namespace Loom;
 internal static class StartRestore
 {
     private const string Option = "--restore-from (LoomOptions.RestoreFrom)";
+    private const int RoundsPerLine = 10;
 
     /// <summary>Restores the data directory, if the options ask for that.</summary>
     /// <returns>A check to run before an empty cluster forms, which returns the reason against forming. It is null if
@@ -26,9 +27,7 @@ internal static class StartRestore
     {
         if (
             options.RestoreFrom.Length > 0
-            && await Task.Run(() => RestoreAsync(options, log, cancellationToken), cancellationToken)
-                .ConfigureAwait(false)
-                is { } refusal
+            && await RestoreAndReportAsync(options, log, cancellationToken).ConfigureAwait(false) is { } refusal
         )
         {
             // The directory stays empty, so the member can still join the later cluster if that is running.
@@ -40,12 +39,37 @@ internal static class StartRestore
             : null;
     }
 
+    /// <summary>Runs the restore, and says by the clock where it is. So a restore that waits for the storage shows too.</summary>
+    private static async Task<string?> RestoreAndReportAsync(LoomOptions options, ILogger log, CancellationToken token)
+    {
+        RestoreProgress progress = new();
+        Task<string?> restoring = Task.Run(() => RestoreAsync(options, progress, log, token), token);
+        for (int round = 0; !await EndsWithinAsync(restoring, options.ArchivePace.Round).ConfigureAwait(false); round++)
+        {
+            options.ShowRestore?.Invoke($"is being restored, and is {progress.Text}");
+            if (round % RoundsPerLine == 0)
+            {
+                log.LogInformation(BackupEvents.RestoreRuns, "The restore is {Step}.", progress.Text);
+            }
+        }
+
+        options.ShowRestore?.Invoke(null);
+        return await restoring.ConfigureAwait(false);
+    }
+
+    private static async Task<bool> EndsWithinAsync(Task task, TimeSpan time)
+    {
+        await task.WaitAsync(time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return task.IsCompleted;
+    }
+
     /// <summary>
     /// Restores the backup that <c>LoomOptions.RestoreFrom</c> names, if the data directory is empty. If it leaves an
     /// empty directory unrestored, it returns why. Otherwise it returns null.
     /// </summary>
     private static async Task<string?> RestoreAsync(
         LoomOptions options,
+        RestoreProgress progress,
         ILogger log,
         CancellationToken cancellationToken
     )
@@ -65,6 +89,11 @@ internal static class StartRestore
 
             (LoomBackupStorage storage, string name) = await PlaceOfAsync(options, cancellationToken)
                 .ConfigureAwait(false);
+            if (options.ReplacesCluster.Length > 0)
+            {
+                progress.Begin("making sure that the old cluster has stopped", 0, until: 0);
+            }
+
             if (
                 BackupSettings.ClusterId(options.ReplacesCluster) is { } id
                 && await ReplacedCluster
@@ -77,7 +106,12 @@ internal static class StartRestore
                 return refusal;
             }
 
-            LoomRestoreOptions restore = new() { RevisionBump = options.RestoreRevisionBump, IsObstacleChecked = true };
+            LoomRestoreOptions restore = new()
+            {
+                RevisionBump = options.RestoreRevisionBump,
+                IsObstacleChecked = true,
+                Steps = progress,
+            };
             Announce(
                 await LoomBackup.RestoreAsync(storage, name, options, restore, cancellationToken).ConfigureAwait(false),
                 log

@@ -493,7 +493,7 @@ internal sealed class LoomRecoveryTests
             file,
             options,
             revisionBump,
-            cancellationToken
+            cancellationToken: cancellationToken
         );
 
     private static LoomOptions At(string directory) => new() { DataDirectory = directory, MaxRequestBytes = 4 << 20 };

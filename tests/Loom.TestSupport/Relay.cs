@@ -12,6 +12,7 @@ internal sealed class Relay : IDisposable
     private readonly IPEndPoint target;
     private long budget = long.MaxValue;
     private long untilFrozen = long.MaxValue;
+    private long bytesPerConnection = long.MaxValue;
     private volatile bool isFrozen;
     private volatile byte[]? blocked;
     private volatile byte[]? unanswered;
@@ -57,6 +58,9 @@ internal sealed class Relay : IDisposable
 
     /// <summary>Breaks when the node has sent this many more bytes.</summary>
     public void BreakAfter(long bytes) => Interlocked.Exchange(ref budget, bytes);
+
+    /// <summary>Closes each connection on which the node has sent this many bytes. New connections work.</summary>
+    public void DropEachAfter(long bytes) => Interlocked.Exchange(ref bytesPerConnection, bytes);
 
     /// <summary>Connections stay open, and no byte arrives.</summary>
     public void Freeze() => isFrozen = true;
@@ -125,8 +129,15 @@ internal sealed class Relay : IDisposable
     private async Task CopyAsync(TcpClient from, TcpClient to, Greeting greeting, bool isFromNode)
     {
         byte[] buffer = new byte[16 * 1024];
+        long carried = 0;
         while (await from.GetStream().ReadAsync(buffer, ended.Token) is > 0 and int count)
         {
+            carried += count;
+            if (isFromNode && carried > Interlocked.Read(ref bytesPerConnection))
+            {
+                return;
+            }
+
             if (isFromNode && Interlocked.Add(ref budget, -count) < 0)
             {
                 Break();

@@ -198,10 +198,20 @@ internal sealed class NodeHost
         CancellationToken stop
     )
     {
+        RestoreStatus restore = new();
+        settings.Store.ShowRestore = step =>
+        {
+            restore.Text = step is null ? null : $"{settings.Store.Name} {step}";
+            if (restore.Text is { } text)
+            {
+                systemd.StillStarting(text);
+            }
+        };
+        Task showing = restore.ServeAsync(settings);
         Task<ILoomReplica> opening = Task.Run(() => open(settings, loggers, stop), CancellationToken.None);
         try
         {
-            NodeServer server = await NodeServer.StartAsync(opening, settings, tls, ConfigureLogging, stop);
+            NodeServer server = await NodeServer.StartAsync(opening, settings, tls, ConfigureLogging, restore, stop);
             return (await opening, server);
         }
         catch
@@ -209,6 +219,11 @@ internal sealed class NodeHost
             ILoomReplica store = await opening;
             await store.DisposeAsync();
             throw;
+        }
+        finally
+        {
+            restore.Dispose();
+            await showing;
         }
     }
 

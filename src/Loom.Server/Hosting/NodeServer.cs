@@ -64,6 +64,7 @@ internal sealed class NodeServer : IAsyncDisposable
     /// <param name="settings">The addresses and the limits.</param>
     /// <param name="tls">The certificates of the https addresses, or null if there are no such addresses.</param>
     /// <param name="logging">Configures where the web host's logs go.</param>
+    /// <param name="restore">Says where a restore is, while the store opens.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <exception cref="ConfigurationException">An address cannot be bound.</exception>
     public static async Task<NodeServer> StartAsync(
@@ -71,6 +72,7 @@ internal sealed class NodeServer : IAsyncDisposable
         ServeSettings settings,
         TlsPort? tls = null,
         Action<ILoggingBuilder>? logging = null,
+        RestoreStatus? restore = null,
         CancellationToken cancellationToken = default
     )
     {
@@ -152,7 +154,7 @@ internal sealed class NodeServer : IAsyncDisposable
         try
         {
             application.MapGrpcApi();
-            await StartProbes.ServeUntilAsync(opening, settings);
+            await StartProbes.ServeUntilAsync(opening, settings, restore);
             store = await opening;
             application.MapHttpApi(
                 store,

@@ -17,6 +17,13 @@ internal sealed class ServiceManager(Action<string> say)
     /// </summary>
     public void Started(string status) => Send(new ServiceState("READY=1\nSTATUS=" + status.ReplaceLineEndings(" ")));
 
+    /// <summary>
+    /// Sets the line of <c>systemctl status</c> during a restore, and asks for five more minutes. The unit's timeout
+    /// would otherwise end a long restore, again at each start.
+    /// </summary>
+    public void StillStarting(string status) =>
+        Send(new ServiceState("EXTEND_TIMEOUT_USEC=300000000\nSTATUS=" + status.ReplaceLineEndings(" ")));
+
     public void Stopping() => Send(new ServiceState("STOPPING=1\nSTATUS=stopping"));
 
     private void Send(ServiceState state)

@@ -23,13 +23,15 @@ internal sealed class StartProbes : IHttpApplication<HttpContext>
 {
     private const int MaxConnections = 32;
 
-    private StartProbes() { }
+    private readonly RestoreStatus? restore;
+
+    private StartProbes(RestoreStatus? restore) => this.restore = restore;
 
     /// <summary>
     /// Serves the probes while the store opens. It returns when the store is open or has failed, and the ports are free
     /// again.
     /// </summary>
-    public static async Task ServeUntilAsync(Task opening, ServeSettings settings)
+    public static async Task ServeUntilAsync(Task opening, ServeSettings settings, RestoreStatus? restore)
     {
         Uri[] urls =
         [
@@ -61,7 +63,7 @@ internal sealed class StartProbes : IHttpApplication<HttpContext>
         );
         try
         {
-            await server.StartAsync(new StartProbes(), CancellationToken.None);
+            await server.StartAsync(new StartProbes(restore), CancellationToken.None);
         }
         catch (Exception exception) when (exception is IOException or SocketException)
         {
@@ -80,7 +82,7 @@ internal sealed class StartProbes : IHttpApplication<HttpContext>
         context.Response.Headers.Connection = "close";
         return context.Request.Path.StartsWithSegments("/livez", StringComparison.Ordinal)
             ? HealthEndpoints.WriteTextAsync(context, 200, "ok\n")
-            : HealthEndpoints.WriteTextAsync(context, 503, "this member is opening its store\n");
+            : HealthEndpoints.WriteTextAsync(context, 503, $"{restore?.Text ?? "this member is opening its store"}\n");
     }
 
     public void DisposeContext(HttpContext context, Exception? exception) { }

@@ -19,4 +19,5 @@ internal static class BackupEvents
     public static readonly EventId BackupRestored = new(3551, nameof(BackupRestored));
     public static readonly EventId BackupNotRestored = new(3552, nameof(BackupNotRestored));
     public static readonly EventId RestoreDiffers = new(3553, nameof(RestoreDiffers));
+    public static readonly EventId RestoreRuns = new(3554, nameof(RestoreRuns));
 }

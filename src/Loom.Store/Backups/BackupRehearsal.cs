@@ -22,7 +22,7 @@ internal static class BackupRehearsal
     )
     {
         using BackupState state = await BackupState
-            .OpenAsync(source, target, keys, read: null, cancellationToken)
+            .OpenAsync(source, target, keys, cancellationToken)
             .ConfigureAwait(false);
         InspectedBackup backup = state.Backup;
         try
@@ -35,7 +35,9 @@ internal static class BackupRehearsal
                 skipsHistory: false,
                 static () => { }
             );
-            await state.InstallAsync(installation, read: null, cancellationToken).ConfigureAwait(false);
+            RestoreProgress progress = target.Progress ?? new RestoreProgress();
+            progress.Begin("building the state", backup.Report.SizeBytes, until: 1);
+            await state.InstallAsync(installation, progress.Advance, cancellationToken).ConfigureAwait(false);
             return backup.Report;
         }
         catch (RaftException exception)

@@ -358,6 +358,12 @@ public sealed class LoomOptions
     public string RestoreAt { get; set; } = "";
 
     /// <summary>
+    /// Whether <see cref="RestoreFrom"/> may restore a state that is older than the last erase, and so bring erased
+    /// values back. Default false: the store does not open then.
+    /// </summary>
+    public bool RestoreWithErased { get; set; }
+
+    /// <summary>
     /// The id, in hexadecimal, of the lost cluster that the restored one replaces. The new cluster takes over its
     /// observers, its clients and its archive, and stops its members. Nothing is restored while that cluster still writes
     /// its archive, or once another has continued it. Default "": the restored cluster is a copy.
@@ -384,6 +390,9 @@ public sealed class LoomOptions
     /// is used.
     /// </summary>
     internal Func<CancellationToken, Task<(LoomBackupStorage Storage, string Name)>>? LocateRestore { get; set; }
+
+    /// <summary>Gets a sentence each second that says where the restore of <see cref="RestoreFrom"/> is, and then null.</summary>
+    internal Action<string?>? ShowRestore { get; set; }
 
     internal ArchivePace ArchivePace { get; set; } = new();
 

@@ -315,6 +315,16 @@ internal static class StoreOptionTable
             "restore-at"
         ),
         Row(
+            new OptionEntry(
+                nameof(LoomOptions.RestoreWithErased),
+                "false",
+                "let that restore bring back values that a later loom erase has removed"
+            ),
+            o => o.RestoreWithErased,
+            (o, v) => o.RestoreWithErased = v,
+            "restore-with-erased"
+        ),
+        Row(
             new TextOption(
                 nameof(LoomOptions.ReplacesCluster),
                 "",

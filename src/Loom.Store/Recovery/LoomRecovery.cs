@@ -84,6 +84,7 @@ internal static class LoomRecovery
     /// <see cref="LoomOptions.DataDirectory"/> must hold nothing but what an interrupted call has left.</param>
     /// <param name="revisionBump">By how much the revision is raised
     /// (<see cref="LoomRestoreOptions.RevisionBump"/>).</param>
+    /// <param name="replayed">Gets the progress of the replay of an archive.</param>
     /// <param name="cancellationToken">Cancels the recovery.</param>
     /// <exception cref="LoomException">TargetExists: the new directory or the backup file holds something else.
     /// CannotOpen: the plan has an obstacle (<see cref="LoomRecoveryPlan.Obstacle"/>), or the best directory has
@@ -94,6 +95,7 @@ internal static class LoomRecovery
         string backup,
         LoomOptions options,
         long revisionBump = LoomBackup.DefaultRevisionBump,
+        IProgress<double>? replayed = null,
         CancellationToken cancellationToken = default
     )
     {
@@ -121,7 +123,7 @@ internal static class LoomRecovery
             RecoveryBackup file = new(backup, options, best);
             await (
                 plan.NewerArchive is { } archive
-                    ? SaveArchiveAsync(archive, file, options, cancellationToken)
+                    ? SaveArchiveAsync(archive, file, options, replayed, cancellationToken)
                     : SaveDirectoryAsync(best, file, cancellationToken)
             ).ConfigureAwait(false);
         }
@@ -136,6 +138,9 @@ internal static class LoomRecovery
             ReplacesCluster = revisionBump == 0 ? null : best.ClusterId,
             IsObstacleChecked = plan.Archives.Count > 0,
             OtherCopies = local,
+
+            // The archive was compared already, or the operator has said to go on without it.
+            WithErased = true,
         };
         return await LoomBackup.RestoreAsync(backup, options, restore, cancellationToken).ConfigureAwait(false);
     }
@@ -157,6 +162,7 @@ internal static class LoomRecovery
         SurvivingArchive archive,
         RecoveryBackup file,
         LoomOptions options,
+        IProgress<double>? replayed,
         CancellationToken token
     )
     {
@@ -169,6 +175,7 @@ internal static class LoomRecovery
 
         ArchiveTarget target = new()
         {
+            Progress = new RestoreProgress(replayed),
             Until = ArchiveFile.Parse(archive.LastFile!),
             ScratchDirectory = ScratchFile.DirectoryNear(options.DataDirectory),
         };

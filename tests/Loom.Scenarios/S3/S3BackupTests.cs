@@ -223,6 +223,58 @@ public sealed class S3BackupTests
     }
 
     [Test]
+    public async Task A_restore_goes_on_after_broken_connections_and_says_where_it_is()
+    {
+        using ProcessCluster cluster = await StartAsync([]);
+        MemberProcess member = cluster.Members[0];
+        await FillAsync(member, megabytes: 6);
+        await RunAsync(0, "--endpoints", member.ClientUrl, "--timeout", "1m", "backup", "save", Url("resume/one"));
+        member.Kill();
+
+        // No connection carries the whole object.
+        using Relay relay = new(s3.Endpoint);
+        relay.DropEachAfter(1 << 20);
+        relay.Throttle(100_000);
+        member.DataDirectory += "-restored";
+        cluster.Start(member, "--restore-from", Url("resume/one", relay.Endpoint));
+        await member.WaitUntilSaysAsync("The restore is ");
+        await Wait.UntilAsync(
+            () => RunAsync(null, "--endpoints", member.ClientUrl, "status"),
+            said => Regex.IsMatch(said, @"is being restored, and is verifying the backup: \d\.\d of \d\.\d MiB")
+        );
+
+        relay.Throttle(int.MaxValue);
+        await member.WaitUntilSaysAsync("This member is restored");
+        await member.WaitUntilReadyAsync();
+    }
+
+    [Test]
+    public async Task A_download_never_joins_two_versions_of_an_object()
+    {
+        using Relay relay = new(s3.Endpoint);
+        relay.DropEachAfter(1 << 20);
+        using AmazonS3Client client = new(
+            S3Server.KeyId,
+            S3Server.Secret,
+            new AmazonS3Config { ServiceURL = "http://" + relay.Endpoint, ForcePathStyle = true }
+        );
+        await s3.PutAsync("versions/one", new string('a', 3 << 20));
+        await using Stream download = await new LoomS3Storage("s3://backups/versions", client).OpenReadAsync(
+            "one",
+            default
+        );
+        await download.ReadExactlyAsync(new byte[100]);
+        await s3.PutAsync("versions/one", new string('b', 3 << 20));
+
+        using MemoryStream rest = new();
+        await Assert.ThatAsync(
+            () => download.CopyToAsync(rest),
+            Throws.InstanceOf<IOException>().With.Message.Contains("the same object")
+        );
+        Assert.That(rest.ToArray().AsSpan().Contains((byte)'b'), Is.False);
+    }
+
+    [Test]
     public async Task An_application_uses_its_own_client_and_a_bad_backup_leaves_nothing_behind()
     {
         LoomS3Storage storage = new("s3://backups/embedded", s3.Client);

@@ -26,6 +26,7 @@ internal sealed class FlagsPageTests
         "backup-keep-days",
         "restore-from",
         "restore-at",
+        "restore-with-erased",
         "replaces",
         "restore-bump-revision",
         "ignore-backups-of",

@@ -120,6 +120,66 @@ internal sealed class ArchiveRestoreTests : BackupFolderTest
         );
     }
 
+    /// <summary>The cluster may be lost before the base that follows an erase, so that only a piece has it.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_state_from_before_an_erase_is_restored_only_if_the_operator_says_so([Values] bool hasNewBase)
+    {
+        LoomRestoreOptions before;
+        LoomRestoreOptions after;
+        string single = Path.Combine(Folder, "monday.backup");
+        await using (LoomStore store = await LoomStore.OpenAsync(Options()))
+        {
+            before = new() { Revision = await store.PutAsync("person"u8.ToArray(), Secret) };
+            await BackedUpAsync(store);
+            await using (Stream backup = await store.Maintenance.OpenBackupAsync())
+            {
+                await LoomBackup.SaveAsync(backup, single, new() { EncryptionKeys = Keys });
+            }
+
+            await store.DeleteAsync("person");
+            await store.Maintenance.EraseAsync();
+            after = new() { Revision = await store.PutAsync("later", 1) };
+            await Wait.UntilAsync(() => Archived().Count(file => file.IsBase) == 2);
+        }
+
+        if (!hasNewBase)
+        {
+            File.Delete(PathOf(Archived().Last(file => file.IsBase)));
+        }
+
+        await Assert.ThatAsync(
+            () => LoomBackup.RestoreAsync(Folder, Options("copy"), before),
+            Throws.Exception.Message.Contains("older than the erase")
+        );
+        Assert.That(Directory.Exists(Options("copy").DataDirectory), Is.False);
+        await LoomBackup.RestoreAsync(Folder, Options("after"), after);
+        await LoomBackup.RestoreAsync(Folder, Options("copy"), new() { Revision = before.Revision, WithErased = true });
+
+        LoomOptions start = Options("start");
+        start.RestoreFrom = single;
+        await Assert.ThatAsync(
+            () => LoomStore.OpenAsync(start),
+            Throws.Exception.Message.Contains("RestoreWithErased")
+        );
+        start.RestoreWithErased = true;
+        await using LoomStore restored = await LoomStore.OpenAsync(start);
+        Assert.That(restored.Get("person"u8.ToArray()), Is.Not.Null);
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_progress_of_a_restore_grows_with_the_replay()
+    {
+        await WriteAndCloseAsync();
+        Shares shares = [];
+        await LoomBackup.RestoreAsync(Folder, Options("copy"), new() { Progress = shares });
+
+        Assert.That(shares, Is.Ordered);
+        Assert.That(shares.Where(share => share is > 0.21 and < 0.69).Distinct().Count(), Is.GreaterThan(2));
+        Assert.That(shares[^1], Is.EqualTo(1));
+    }
+
     [Test]
     public async Task A_time_that_wrong_clocks_have_passed_early_is_refused()
     {
@@ -250,5 +310,10 @@ internal sealed class ArchiveRestoreTests : BackupFolderTest
             default
         );
         await new PieceFile(storage).WriteAsync(piece, batches.Select(change), Keys, default);
+    }
+
+    private sealed class Shares : List<double>, IProgress<double>
+    {
+        public void Report(double value) => Add(Math.Round(value, 6));
     }
 }

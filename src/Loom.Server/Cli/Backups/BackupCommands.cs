@@ -76,12 +76,16 @@ internal static class BackupCommands
             {
                 LoomBackupReport tested = await BackupRehearsal.RunAsync(
                     input.Source,
-                    target,
+                    target with
+                    {
+                        Progress = new RestoreProgress(session.Progress.Of("test")),
+                    },
                     key.Load(parsed, session),
                     session.CancellationToken
                 );
                 return tested.KeyCount > 0 ? tested : throw NodeErrors.EmptyBackup(tested);
             });
+            session.Progress.Clear();
             BackupText.Write(session.Data, report with { Path = name });
             session.Note("note: the test restore has passed, and nothing was written");
             int exitCode = BackupText.WarnOfLostValues(report, session);

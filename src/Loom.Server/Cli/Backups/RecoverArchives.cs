@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Loom.Platform;
-using Loom.Server.Errors;
 using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.Backups;

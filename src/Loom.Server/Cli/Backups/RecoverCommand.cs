@@ -134,8 +134,16 @@ internal sealed class RecoverCommand
         }
 
         LoomRestoreReport made = await LocalFiles.RunAsync(() =>
-            LoomRecovery.RecoverAsync(plan, file, options, parsed.GetValue(bump), session.CancellationToken)
+            LoomRecovery.RecoverAsync(
+                plan,
+                file,
+                options,
+                parsed.GetValue(bump),
+                session.Progress.Of("recover"),
+                session.CancellationToken
+            )
         );
+        session.Progress.Clear();
         RecoverText.WriteMade(session.Data, survivors, plan, made);
         RestoreCommand.Warn(session, made);
         Advise(session, made, SameFor(parsed, options), options.ClusterToken, isCopy: parsed.GetValue(bump) == 0);

@@ -45,6 +45,10 @@ internal static class RestoreCommand
                 "the id of the lost cluster whose observers, clients and archive the new one takes over; without it, the new one is a copy",
         };
         command.Add(replaces);
+        Option<bool> withErased = command.Flag(
+            "--with-erased",
+            "restore a state that is older than the last loom erase"
+        );
         Option<bool> dryRun = command.Flag(
             "--dry-run",
             "verify FILE and the options, say what would be done, and do nothing"
@@ -70,6 +74,7 @@ internal static class RestoreCommand
             {
                 RevisionBump = parsed.GetValue(bump),
                 DryRun = dry,
+                WithErased = parsed.GetValue(withErased),
                 Time = target.Time,
                 Revision = target.Revision is { } revision ? new Revision(revision) : null,
                 Progress = session.Progress.Of("restore"),

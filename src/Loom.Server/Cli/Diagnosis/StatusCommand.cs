@@ -6,6 +6,7 @@ using Loom.Client.Options;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Server.Hosting;
 using Loom.Store.Backups;
 using Loom.Store.Inspection;
 
@@ -24,13 +25,40 @@ internal static class StatusCommand
         );
         return common.SetAction(command, async (_, session) =>
         {
-            StatusSurvey survey = await StatusSurvey.TakeAsync(session);
+            StatusSurvey survey = await SurveyAsync(session);
             ClusterSummary summary = survey.Summarize();
             Write(session, survey, summary);
             return survey.Responses.Any(own => own.Failure is not null) ? ExitCode.Unhealthy
                 : summary.HasQuorum ? DoctorReport.ExitOf(summary.Severity)
                 : ExitCode.NoQuorum;
         });
+    }
+
+    /// <summary>Asks the members. If none responds because the one on this machine is being restored, the error says so.</summary>
+    private static async Task<StatusSurvey> SurveyAsync(CommandSession session)
+    {
+        try
+        {
+            return await StatusSurvey.TakeAsync(session);
+        }
+        catch (CommandException exception) when (exception.ExitCode == ExitCode.Unreachable)
+        {
+            foreach (string endpoint in session.Client.Endpoints)
+            {
+                if (
+                    int.TryParse(endpoint.TrimEnd('/').Split(':')[^1], CultureInfo.InvariantCulture, out int port)
+                    && await RestoreStatus.ReadAsync(port) is { } restore
+                )
+                {
+                    throw CommandException.Unreachable(
+                        $"no member serves yet. On this machine, {TerminalText.Cell(restore)}",
+                        "wait: the member opens its client port when the restore has ended"
+                    );
+                }
+            }
+
+            throw;
+        }
     }
 
     private static void Write(CommandSession session, StatusSurvey survey, ClusterSummary summary)

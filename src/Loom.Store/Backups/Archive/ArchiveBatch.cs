@@ -1,7 +1,10 @@
 using System.Buffers.Binary;
+using Loom.Core.Commands;
 using Loom.Raft;
 using Loom.Raft.Model;
+using Loom.Raft.Proposals;
 using Loom.Raft.Transport;
+using Loom.Store.Commands;
 
 namespace Loom.Store.Backups;
 
@@ -37,6 +40,36 @@ internal sealed record ArchiveBatch(
         UInt128 hash = BinaryPrimitives.ReadUInt128LittleEndian(reader.Take(16));
         long completeUntil = reader.Int64();
         return new(previous, end, hash, completeUntil, EntryListCodec.Decode(ref reader, previous.Index));
+    }
+
+    /// <summary>Returns the writes in an entry. It leaves out a malformed one, whose meaning only apply decides.</summary>
+    public static List<Command> CommandsOf(Entry entry)
+    {
+        List<Command> commands = [];
+        if (entry.Kind == EntryKind.Command)
+        {
+            foreach (ReadOnlyMemory<byte> write in new EntryParts(entry.Body))
+            {
+                if (TryDecode(write) is { } command)
+                {
+                    commands.Add(command);
+                }
+            }
+        }
+
+        return commands;
+    }
+
+    private static Command? TryDecode(ReadOnlyMemory<byte> write)
+    {
+        try
+        {
+            return write.IsEmpty ? null : CommandReader.Decode(write);
+        }
+        catch (CommandFormatException)
+        {
+            return null;
+        }
     }
 
     private static void Encode(WireWriter writer, HistoryPosition position)

@@ -23,6 +23,8 @@ internal sealed class ArchiveCursor(
     private Queue<ArchiveBatch> batches = [];
     private ArchiveFile current = start;
     private long goodUntil = start.Date;
+    private long openedBytes;
+    private long bytesPerBatch;
 
     public ArchiveListing Listing { get; private set; } = first;
 
@@ -30,6 +32,13 @@ internal sealed class ArchiveCursor(
     public ArchiveFile End { get; } = first.Find(start)!.End;
 
     public ArchiveFile Start { get; } = start;
+
+    /// <summary>Roughly how many bytes of the pieces have been returned as batches.</summary>
+    public long ReadBytes => openedBytes - (batches.Count * bytesPerBatch);
+
+    /// <summary>Returns the size of the pieces that are yet to be read for a target.</summary>
+    public long BytesUntil(ArchiveTarget target) =>
+        pieces.Take(pieces.TakeWhile(target.LiesAfter).Count() + 1).Sum(piece => piece.Bytes);
 
     /// <summary>
     /// Returns whether a batch that is yet to come is dated before <paramref name="date"/>. After an outage, many batches
@@ -66,6 +75,8 @@ internal sealed class ArchiveCursor(
             {
                 batches = new(await PieceFile.ReadAsync(storage, piece, keys, token).ConfigureAwait(false));
                 current = piece;
+                openedBytes += piece.Bytes;
+                bytesPerBatch = piece.Bytes / batches.Count;
             }
             catch (FileNotFoundException) when (listings < MaxListings)
             {

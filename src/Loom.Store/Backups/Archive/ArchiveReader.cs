@@ -1,11 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
-using Loom.Core.Commands;
 using Loom.Raft;
 using Loom.Raft.Model;
-using Loom.Raft.Proposals;
 using Loom.Store.Apply;
-using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Snapshots;
@@ -24,13 +21,17 @@ internal sealed class ArchiveReader : IDisposable
     private const int TrimmedKeysPerStep = 4096;
 
     private readonly Queue<Entry> pending = [];
+    private readonly RestoreProgress progress;
     private SnapshotReplay replay = null!;
     private ArchiveCursor? cursor;
     private ArchiveBatch? batch;
     private LoomException? mismatch;
 
-    private ArchiveReader(string scratch) =>
-        Machine = new LoomStateMachine(new KeyIndex(), () => new ScratchRecords(scratch));
+    private ArchiveReader(ArchiveTarget target)
+    {
+        Machine = new LoomStateMachine(new KeyIndex(), () => new ScratchRecords(target.ScratchDirectory));
+        progress = target.Progress ?? new RestoreProgress();
+    }
 
     /// <summary>
     /// The state. If a revision was asked for, it may be a few revisions later, because writes share entries of the log.
@@ -67,7 +68,7 @@ internal sealed class ArchiveReader : IDisposable
         CancellationToken token
     )
     {
-        ArchiveReader reader = new(target.ScratchDirectory);
+        ArchiveReader reader = new(target);
         try
         {
             BackupSource start = await reader.FindBaseAsync(source, target, keys, token).ConfigureAwait(false);
@@ -154,7 +155,10 @@ internal sealed class ArchiveReader : IDisposable
         CancellationToken token
     )
     {
-        InspectedBackup backup = await BackupFile.InspectAsync(start, keys, read: null, token).ConfigureAwait(false);
+        progress.Begin("verifying the base", cursor?.Start.Bytes ?? 0, until: 0.1);
+        InspectedBackup backup = await BackupFile
+            .InspectAsync(start, keys, progress.Advance, token)
+            .ConfigureAwait(false);
         Base = backup.Report;
         if (target.Cluster is { } wanted && wanted != Base.ClusterId)
         {
@@ -162,12 +166,14 @@ internal sealed class ArchiveReader : IDisposable
         }
 
         using IStateInstallation installation = Machine.BeginInstall(backup.Description.At, backup.Description.Header);
-        await BackupFile.InstallAsync(start, keys, backup, installation, read: null, token).ConfigureAwait(false);
+        progress.Begin("loading the base", Base.SizeBytes, until: 0.2);
+        await BackupFile.InstallAsync(start, keys, backup, installation, progress.Advance, token).ConfigureAwait(false);
         replay = new SnapshotReplay(Machine, backup.Description, installation);
     }
 
     private async Task ReplayAsync(string place, ArchiveTarget target, CancellationToken token)
     {
+        progress.Begin("replaying the log", cursor?.BytesUntil(target) ?? 0, until: 0.7);
         bool isReached = true;
         if (target.Time is { } time)
         {
@@ -231,6 +237,7 @@ internal sealed class ArchiveReader : IDisposable
         }
 
         batch = next;
+        progress.Advance(cursor.ReadBytes);
         if (next.End.Index >= replay.Index && !Lineage.Contains(next.Previous))
         {
             throw cursor.Damaged($"The piece does not continue the log after entry {replay.Index}.");
@@ -280,30 +287,5 @@ internal sealed class ArchiveReader : IDisposable
     }
 
     /// <summary>Returns the latest date of the writes in an entry, or 0 if it has none (rule T7).</summary>
-    private static long DateOf(Entry entry)
-    {
-        long date = 0;
-        if (entry.Kind == EntryKind.Command)
-        {
-            foreach (ReadOnlyMemory<byte> write in new EntryParts(entry.Body))
-            {
-                date = Math.Max(date, DateOf(write));
-            }
-        }
-
-        return date;
-    }
-
-    private static long DateOf(ReadOnlyMemory<byte> write)
-    {
-        try
-        {
-            return write.IsEmpty ? 0 : CommandReader.Decode(write).Date;
-        }
-        catch (CommandFormatException)
-        {
-            // Apply decides what such a write means.
-            return 0;
-        }
-    }
+    private static long DateOf(Entry entry) => ArchiveBatch.CommandsOf(entry).Max(command => (long?)command.Date) ?? 0;
 }

@@ -18,6 +18,9 @@ internal sealed record ArchiveTarget
     /// <summary>The folder whose disk holds the state while it is read.</summary>
     public string ScratchDirectory { get; init; } = Path.GetTempPath();
 
+    /// <summary>Is told how far the reading has come, or is null.</summary>
+    public RestoreProgress? Progress { get; init; }
+
     public bool IsNewest => Time is null && Revision is null && Until is null;
 
     /// <summary>Returns the base from which the replay starts.</summary>
@@ -54,6 +57,10 @@ internal sealed record ArchiveTarget
         bool datesGoBack = bases.TakeWhile(file => file != found).LastOrDefault()?.Time > Time;
         return datesGoBack ? throw ArchiveErrors.Ambiguous(place, found.Revision) : found;
     }
+
+    /// <summary>Returns whether the replay must go on after a piece, as far as its name shows that.</summary>
+    public bool LiesAfter(ArchiveFile piece) =>
+        !(piece.Time >= Time || piece.Revision >= Revision || piece.Last >= Until?.Last);
 
     private bool IsAtOrAfter(ArchiveFile start) => start.Time <= Time || start.Revision <= Revision;
 

@@ -20,14 +20,22 @@ internal sealed class BackupState(
         BackupSource source,
         ArchiveTarget target,
         LoomBackupKeys? keys,
-        Action<long>? read,
         CancellationToken token
     )
     {
+        RestoreProgress progress = target.Progress ?? new RestoreProgress();
         if (!source.IsArchive)
         {
             ArchiveReader.RequireNewest(source, target);
-            return new(source, keys, await BackupFile.InspectAsync(source, keys, read, token).ConfigureAwait(false));
+            long size = target.Progress is null
+                ? 0
+                : await source.Storage.GetSizeAsync(source.Name, token).ConfigureAwait(false);
+            progress.Begin("verifying the backup", size, until: 0.5);
+            return new(
+                source,
+                keys,
+                await BackupFile.InspectAsync(source, keys, progress.Advance, token).ConfigureAwait(false)
+            );
         }
 
         ScratchBackup scratch = new(source.Path, target.ScratchDirectory);
@@ -36,8 +44,9 @@ internal sealed class BackupState(
             LoomBackupReport origin = await ReplayAsync(source, target, keys, scratch.Content, token)
                 .ConfigureAwait(false);
             BackupSource saved = new GuardedStorage(scratch).SourceOf(ScratchBackup.Name);
+            progress.Begin("verifying the replayed state", scratch.Content.Length, until: 0.8);
             InspectedBackup backup = await BackupFile
-                .InspectAsync(saved, keys: null, read: null, token)
+                .InspectAsync(saved, keys: null, progress.Advance, token)
                 .ConfigureAwait(false);
             LoomBackupReport report = backup.Report with
             {
@@ -76,6 +85,7 @@ internal sealed class BackupState(
             );
         }
 
+        target.Progress?.Begin("saving the replayed state", 0, until: 0.75);
         await BackupWriter.CopyAsync(reader.Capture(), output, token).ConfigureAwait(false);
         return reader.Base with
         {

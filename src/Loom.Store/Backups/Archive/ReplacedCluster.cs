@@ -109,7 +109,7 @@ internal sealed record ReplacedCluster(Lineage Lineage, long Revision)
     /// Returns the archive that is being restored. For a single backup, it returns the archive in the member's own place,
     /// or else the one beside the file, or null.
     /// </summary>
-    private static async Task<(GuardedStorage Storage, ArchiveGeneration Current)?> FindArchiveAsync(
+    public static async Task<(GuardedStorage Storage, ArchiveGeneration Current)?> FindArchiveAsync(
         BackupSource source,
         LoomOptions options,
         CancellationToken token
