@@ -204,6 +204,11 @@ internal static class TransactionRule
                     refusal = CatalogRule.Stage(change, writes!);
                     result = new PutResult { Revision = new Revision(reads.Revision) };
                     break;
+                case RangeOperation { Query.Source: not RangeSource.Keys } when writes is not null:
+                    // No proposer sends this. A read of an index throws if that is not built, which would stop apply.
+                    refusal = LoomErrorCode.InvalidRequest;
+                    result = null;
+                    break;
                 case RangeOperation range:
                     result = writes is null
                         ? RangeRule.Run(range.Query, reads)

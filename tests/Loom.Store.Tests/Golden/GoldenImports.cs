@@ -7,13 +7,18 @@ using static Loom.Store.Tests.Golden.GoldenLog;
 
 namespace Loom.Store.Tests.Golden;
 
-/// <summary>The scripts of the golden logs for the edges of an import. One also brings in users up to their limits.</summary>
+/// <summary>The scripts of the golden logs for the edges of an import. They also fill the tables of users and leases, which takes few entries that way.</summary>
 internal static class GoldenImports
 {
     private const long Run = 7;
 
     public static IEnumerable<(string Name, Action<GoldenLog> Script)> Scripts =>
-        [("import-refusals", Refusals), ("import-limits", UsersAtLimits)];
+        [
+            ("import-refusals", Refusals),
+            ("import-limits", UsersAtLimits),
+            ("import-leases", LeasesAtLimits),
+            ("import-users", JoinedUsers),
+        ];
 
     private static void Refusals(GoldenLog log)
     {
@@ -127,6 +132,87 @@ internal static class GoldenImports
         log.Add(new ImportFinish(Run, log.Revision, Utf8("no users")));
         log.Add(new ImportFinish(Run, log.Revision, noRoot.Encode()));
         log.Add(new ImportFinish(Run, log.Revision, noRoot.With(noRoot.Users[0] with { Roles = ["root"] }).Encode()));
+    }
+
+    private static void LeasesAtLimits(GoldenLog log)
+    {
+        const int Free = 3;
+        ImportedRecord leased = new(2, 0, Utf8("a"), default, Create: 2, Version: 1, Lease: -1);
+        log.Add(new ImportBegin(Run, 70));
+
+        // A lease that the history names lasts only as long as its keys.
+        log.Add(new ImportRecords(Run, 0, [leased]));
+        log.Add(new ImportRecords(Run, 0, [leased with { Main = 3, Version = 2, Lease = -2 }]));
+        log.Add(new ImportRecords(Run, 0, [leased with { Main = 4, Version = 3, Lease = 0 }]));
+        foreach (int[] ids in Enumerable.Range(1, LeaseTable.MaxLeases - Free).Chunk(ImportStepCodec.MaxItems))
+        {
+            log.Add(new ImportLeases(Run, [.. ids.Select(id => new ImportedLease(id, 60))]));
+        }
+
+        ImportedRecord[] more =
+        [
+            .. Enumerable
+                .Range(0, Free + 1)
+                .Select(i => new ImportedRecord(5, i, Utf8($"b{i}"), default, 5, 1, -1 - i)),
+        ];
+        log.Add(new ImportLeases(Run, [.. more.Select(one => new ImportedLease(one.Lease, 60))]));
+        log.Add(new ImportRecords(Run, 0, more));
+        log.Add(new ImportRecords(Run, 0, [.. more[..Free], more[Free] with { Lease = 1 }]));
+        log.Add(new ImportLeases(Run, [.. more[..Free].Select(one => new ImportedLease(one.Lease, 60))]));
+        log.Add(new ImportFinish(Run, log.Revision, default));
+        Array.ForEach(more[..Free], one => log.Add(new LeaseRevokeCommand(one.Lease)));
+
+        // A user must have fewer leases than are free. Only locks and workers get one from the reserve.
+        foreach (string user in (string[])["ann", "ann", "ann", "", "bob"])
+        {
+            foreach (LeaseTraits traits in Enum.GetValues<LeaseTraits>())
+            {
+                log.Add(new LeaseGrantCommand(-10 - log.Entries.Count, 60, traits) { Caller = new(user, user.Length) });
+            }
+        }
+    }
+
+    private static void JoinedUsers(GoldenLog log)
+    {
+        AuthUser root = new("root", Utf8("theirs"), true, 2, ["root"]);
+        Permission[] large =
+        [
+            .. Enumerable
+                .Range(0, 139)
+                .Select(i => new Permission(PermissionKind.Read, KeyRange.Single($"{i:d3}".PadRight(60_000)))),
+        ];
+        log.Add(new UserAddCommand("root", Utf8("ours"), true));
+        log.Add(new UserRoleCommand(true, "root", "root"));
+
+        // An import can follow another while no key is written.
+        Import(new(false, 9, 0, [root], []));
+        log.Add(new AuthSwitchCommand(true));
+        long beforeSwitch = log.AuthRevision;
+        Import(new(false, 3, 0, [root with { Name = "ann" }, root with { PasswordHash = Utf8("other") }], []));
+        Import(new(true, 3, 2, [root with { PasswordHash = Utf8("third") }], [new("large", large)]));
+
+        // A token ends when authentication is disabled, and does not come back.
+        foreach (bool enables in (bool[])[false, true])
+        {
+            log.Add(new AuthSwitchCommand(enables));
+            foreach (long revision in (long[])[beforeSwitch, log.AuthRevision - 1, log.AuthRevision])
+            {
+                byte[] digest = [.. new byte[31], (byte)log.Entries.Count];
+                log.Add(new TokenUseCommand([new(digest, new("root", revision, 1))]));
+            }
+        }
+
+        log.AddEdge(OperationLimits.MaxKeyBytes, length => new RolePermissionCommand(
+            true,
+            "large",
+            new(PermissionKind.Read, KeyRange.Single(new string('z', length)))
+        ));
+
+        void Import(AuthState users)
+        {
+            log.Add(new ImportBegin(Run, 70));
+            log.Add(new ImportFinish(Run, 1, users.Encode()));
+        }
     }
 
     private static void UsersAtLimits(GoldenLog log)

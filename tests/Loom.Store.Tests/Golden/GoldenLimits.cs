@@ -24,23 +24,37 @@ internal static class GoldenLimits
             ("sizes-of-records", Records),
             ("sizes-of-builds", Builds),
             ("sizes-of-pages", Pages),
+            ("sizes-of-ranges", Ranges),
             ("sizes-of-shares", Shares),
             ("sizes-of-leases", Leases),
         ];
 
     private static void Records(GoldenLog log)
     {
-        log.Add(Define);
-        Edge(log, 70_000, length => Write(Put("m/r/1", $"[\"{new string('x', length)}\"]")));
-        Edge(log, 70_000, length => Write(Put($"m/r/{new string('k', Math.Min(length, 65_531))}", "[\"x\"]")));
-        Edge(log, 65_000, length => Write(RawIndexes.Tagged(Map.Record(Utf8(new('k', length))), tags: 70)));
-        Edge(log, 20_000, bytes =>
+        log.Add(Put("m/r/old", "[\"a\"]"));
+        WithinSpace(new([], [Define], []));
+        WithinSpace(new([], [Define with { Action = IndexAction.Build, Records = Map.Records }], []));
+        WithinSpace(StoredShape.Replace(Map, default, new byte[100]));
+        WithinSpace(StoredShape.Replace(Map, new byte[100], new byte[101]));
+        log.Add(
+            new TransactionCommand(StoredShape.Replace(Map, new byte[101], new byte[5]))
+            {
+                Budget = new(WorkBudget.DefaultBytes, 1),
+            }
+        );
+        log.AddEdge(40_000, length =>
+            Write(Put("m/r/1", $"[\"{new string('x', 30_000)}\",\"{new string('y', length)}\"]"))
+        );
+        log.AddEdge(70_000, length => Write(Put("m/r/1", $"[\"{new string('x', length)}\"]")));
+        log.AddEdge(70_000, length => Write(Put($"m/r/{new string('k', Math.Min(length, 65_531))}", "[\"x\"]")));
+        log.AddEdge(65_000, length => Write(RawIndexes.Tagged(Map.Record(Utf8(new('k', length))), tags: 70)));
+        log.AddEdge(20_000, bytes =>
             Write(Put("m/r/1", $"[\"{log.Entries.Count}\"]")) with
             {
                 Budget = new(20_000 - bytes),
             }
         );
-        Edge(log, 100, bytes =>
+        log.AddEdge(100, bytes =>
             Write(Put("m/r/1", $"[\"{log.Entries.Count}\"]")) with
             {
                 Budget = new(WorkBudget.DefaultBytes, log.Machine.Current.WrittenBytes + 100 - bytes),
@@ -58,6 +72,16 @@ internal static class GoldenLimits
             KeyRange records = action == IndexAction.Build ? Map.Records : KeyRange.Single("m/r/1");
             log.Add(Define with { Action = action, Records = records });
             log.Add(Define with { Action = action, Records = records, Text = default });
+        }
+
+        void WithinSpace(Transaction request)
+        {
+            const int Room = 5000;
+            long most = log.Machine.Current.WrittenBytes + Room;
+            log.AddEdge(Room, less => new TransactionCommand(request)
+            {
+                Budget = new(WorkBudget.DefaultBytes, most - less),
+            });
         }
     }
 
@@ -133,7 +157,9 @@ internal static class GoldenLimits
             .. Enumerable.Range(0, 513).Select(i => Put($"k/{i:d3}", i == 512 ? "w" : "v") with { Lease = new(i % 2) }),
         ]);
         log.Add([.. Enumerable.Range(0, 5).Select(i => Put($"big/{i}", new('v', (512 << 10) - 34)))]);
-        log.Add(Put("\0"));
+
+        // The smallest key is the last one of a full page.
+        log.Add([Put("\0"), .. Enumerable.Range(0, 255).Select(i => Put($"\0{i}"))]);
         foreach (
             KeyRange range in (KeyRange[])
                 [
@@ -190,6 +216,88 @@ internal static class GoldenLimits
         log.Add(new TransactionCommand(new([], [Put("a"), old, old], [])) { Budget = new(1000) });
     }
 
+    /// <summary>The work of a range in a write depends on the keys that its filters and the staged changes leave.</summary>
+    private static void Ranges(GoldenLog log)
+    {
+        KeyRange range = KeyRange.Prefix("k");
+        for (int key = 0; key < 4; key++)
+        {
+            log.Add(Put($"k{key}", new('v', 10 * key)));
+        }
+
+        log.Add(Put("k1", "again"));
+        RangeQuery all = new(range);
+        for (long number = 1; number <= log.Revision + 1; number++)
+        {
+            Revision at = new(number);
+            log.Add(new TransactionCommand(new([new(range, CompareTarget.Mod, CompareOperator.Less, number)], [], [])));
+            RangeQuery[] filtered =
+            [
+                all with
+                {
+                    MinModRevision = at,
+                },
+                all with
+                {
+                    MaxModRevision = at,
+                },
+                all with
+                {
+                    MinCreateRevision = at,
+                },
+                all with
+                {
+                    MaxCreateRevision = at,
+                },
+            ];
+            Array.ForEach(filtered, query => log.Add(new RangeOperation(query)));
+        }
+
+        // Each range follows the same changes, and a second command takes those back.
+        Operation[] changes =
+        [
+            Put("k00", "staged"),
+            new DeleteOperation(KeyRange.Single("k1")),
+            Put("k2", "longer than before"),
+            Put("k9", "z"),
+        ];
+        IEnumerable<RangeQuery> queries =
+            from limit in (long[])[0, 1, 2, 4]
+            from order in Enum.GetValues<SortOrder>()
+            from target in (SortTarget[])[SortTarget.Key, SortTarget.Mod, SortTarget.Value]
+            select all with
+            {
+                Limit = limit,
+                SortOrder = order,
+                SortTarget = target,
+            };
+        foreach (RangeQuery query in queries)
+        {
+            log.Add([.. changes, new RangeOperation(query)]);
+            log.Add(
+                Put("k1", "back"),
+                new DeleteOperation(KeyRange.Single("k00")),
+                new DeleteOperation(KeyRange.Single("k9"))
+            );
+        }
+
+        // A delete without an end may follow a put of one of its keys. Only the last change of a key then counts.
+        log.Add(Define);
+        log.Add(new LeaseGrantCommand(1, 100, LeaseTraits.EndsWithKeys));
+        log.Add(Put("m/r/1", "[\"a\"]") with { Lease = new(1) }, new DeleteOperation(KeyRange.From("m/r/")));
+
+        // Two records cannot both take the unique value that a third gives up.
+        IndexDefinition unique = new("u", KeyForms.String, IsUnique: true, new([RawIndexes.Tag], new(TermKind.Record)));
+        log.Add(IndexOperation.Define(Map, unique));
+        log.Add(Put("m/r/1", "[\"a\"]"));
+        log.Add(Put("m/r/1", "[]"), Put("m/r/2", "[\"a\"]"), Put("m/r/3", "[\"a\"]"));
+
+        // An index takes the slot of a dropped one, at the revision of a record whose tail still names that slot.
+        log.Add(IndexOperation.Of(IndexAction.Drop, Map, unique.Id));
+        log.Add(RawIndexes.OfTags("m", "next"));
+        log.Add(Put("m/r/1", "[\"b\"]"));
+    }
+
     private static void Shares(GoldenLog log)
     {
         log.Add(Put("m/r/1", "[]"), Put("m/r/".PadRight(500, 'k'), "[]"));
@@ -208,7 +316,7 @@ internal static class GoldenLimits
         log.Add(problem with { Text = new byte[20] });
         log.Add(RawIndexes.OfTags("m", "y"));
         log.Add(new TransactionCommand(StoredShape.Replace(new("shared"), new byte[5000], new byte[4000])));
-        Edge(log, 300, bytes => new TransactionCommand(Grow("full47", 1 + bytes)));
+        log.AddEdge(300, bytes => new TransactionCommand(Grow("full47", 1 + bytes)));
         log.Add(Define with { Action = IndexAction.NoteUse });
 
         // Another user has a part of what is left, and then the first is beyond the share, but may still shrink.
@@ -217,11 +325,7 @@ internal static class GoldenLimits
             log.Add(AsUser("bob", StoredShape.Replace(new($"bob{map}"), default, new byte[StoredShape.MaxBytes])));
         }
 
-        Edge(log, StoredShape.MaxBytes, bytes =>
-        {
-            log.Add(AsUser("bob", Grow("last", 0)));
-            return AsUser("bob", Grow("last", bytes));
-        });
+        log.AddEdge(StoredShape.MaxBytes, bytes => AsUser("bob", Grow("last", bytes)));
         log.Add(new TransactionCommand(Grow("full0", StoredShape.MaxBytes)));
         log.Add(new TransactionCommand(Grow("full0", 7)));
         log.Add(Define with { Action = IndexAction.NoteVerified });
@@ -261,6 +365,14 @@ internal static class GoldenLimits
             log.Add(Put("b") with { Lease = new(2) });
         }
 
+        // The rest of this lease would fit after its first step, and the last step takes exactly the rest.
+        log.Add(new LeaseGrantCommand(5, 1));
+        log.Add([.. Enumerable.Range(0, 3 * 8192).Select(i => Put(new string('k', 400) + i) with { Lease = new(5) })]);
+        for (int step = 0; step < 3; step++)
+        {
+            log.Add(new LeaseRevokeCommand(5) { Budget = small });
+        }
+
         // A lease that ends with its keys gets its full time with the first one.
         foreach (long seconds in (long[])[59, 60, 61, 200, Lease.MaxSeconds])
         {
@@ -272,25 +384,6 @@ internal static class GoldenLimits
 
         log.Time = long.MaxValue / 2;
         log.Add(new LeaseGrantCommand(4, Lease.MaxSeconds));
-    }
-
-    /// <summary>Adds commands of sizes up to <paramref name="most"/>, until it has the largest that is applied, and the next.</summary>
-    private static void Edge(GoldenLog log, int most, Func<int, Command> ofSize)
-    {
-        int passes = 0;
-        for (int fails = most; passes + 1 < fails; )
-        {
-            int size = (passes + fails) / 2;
-            log.Add(ofSize(size));
-            if (log.Entries[^1].Result.Contains(" Applied ", StringComparison.Ordinal))
-            {
-                passes = size;
-            }
-            else
-            {
-                fails = size;
-            }
-        }
     }
 
     private static Command Write(PutOperation put) => new PutCommand(put);

@@ -7,6 +7,7 @@ using Loom.Raft.Model;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
+using Loom.Store.State;
 using Loom.Testing.Storage;
 
 namespace Loom.Store.Tests.Golden;
@@ -76,6 +77,41 @@ internal sealed class GoldenLog : IDisposable
     /// <summary>Adds one transaction with these operations.</summary>
     public void Add(params Operation[] operations) => Add(new TransactionCommand(new([], operations, [])));
 
+    /// <summary>Finds the size below <paramref name="most"/> from which a command is refused. Adds that one, and then the one below.</summary>
+    public void AddEdge(int most, Func<int, Command> ofSize)
+    {
+        int passes = 0;
+        for (int fails = most; passes + 1 < fails; )
+        {
+            int size = (passes + fails) / 2;
+            if (WouldApply(ofSize(size)))
+            {
+                passes = size;
+            }
+            else
+            {
+                fails = size;
+            }
+        }
+
+        Add(ofSize(passes + 1));
+        Add(ofSize(passes));
+    }
+
+    /// <summary>Returns whether a command would be applied next. It tries that on a copy of the store.</summary>
+    private bool WouldApply(Command command)
+    {
+        using GoldenLog copy = new();
+        foreach (GoldenEntry entry in Entries)
+        {
+            copy.Time = entry.ClusterTime;
+            copy.Apply(entry.Payload);
+        }
+
+        copy.Add(command);
+        return copy.Entries[^1].Result.Contains(" Applied ", StringComparison.Ordinal);
+    }
+
     /// <summary>Applies an encoded command, and returns its result.</summary>
     /// <remarks>
     /// The hash covers the records, leases, users and the catalog. The other fields are in no hash, but decide later
@@ -91,16 +127,30 @@ internal sealed class GoldenLog : IDisposable
         Outcome outcome = results[0].Outcome;
         string code = outcome.Code == 0 ? "Applied" : ((LoomErrorCode)outcome.Code).ToString();
         string result = FormattableString.Invariant(
-            $"{CommandWriter.KindOf(payload)} {code} branch={outcome.Branch} rev={outcome.Revision} extra={outcome.Extra} work={machine.LastWork} bytes={machine.Current.WrittenBytes} erased={machine.Current.EraseRevision} tokens={machine.Tokens.Count} entries={HashOfEntries():x8} {results[0].Hash:x32}"
+            $"{CommandWriter.KindOf(payload)} {code} branch={outcome.Branch} rev={outcome.Revision} extra={outcome.Extra} work={machine.LastWork} bytes={machine.Current.WrittenBytes} erased={machine.Current.EraseRevision} state={HashOfState():x8} {results[0].Hash:x32}"
         );
         Entries.Add(new(result, Time, payload));
         return result;
     }
 
-    /// <summary>Hashes the live entries of all indexes, and the number of duplicates in each.</summary>
-    private uint HashOfEntries()
+    /// <summary>Hashes what is derived from the entries: the history, its dates, the counts of leases and tokens, and indexes.</summary>
+    private uint HashOfState()
     {
         XxHash32 hash = new();
+        StateGeneration now = machine.Current;
+        RevisionTime? newest = machine.ReadTimes(times =>
+            times.ToArray() is [.., var last] ? last : (RevisionTime?)null
+        );
+        hash.Append(
+            Utf8(FormattableString.Invariant($"{machine.Content.Hash} {now.CompactRevision} {now.OldestDate} {newest}"))
+        );
+        hash.Append(
+            Utf8(
+                FormattableString.Invariant(
+                    $"{now.Leases} {now.LeaseShare} {now.NextLeaseExpiry} {machine.Tokens.Count}"
+                )
+            )
+        );
         EntryRange all = new(default, default, Revision, null);
         foreach (IndexEntries entries in State.Catalog.All.Select(index => index.Entries).OfType<IndexEntries>())
         {

@@ -26,6 +26,7 @@ internal static class GoldenRequests
             ("form-of-users", Users),
             ("duplicates", Duplicates),
             ("rights", Rights),
+            ("rights-to-ranges", RangesOfRights),
         ];
 
     private static void Writes(GoldenLog log)
@@ -148,9 +149,11 @@ internal static class GoldenRequests
             log.Add(new RangeOperation(new(range) { Source = RangeSource.Index, CountOnly = true }), Put("a"));
         }
 
+        log.Add(new RangeOperation(new(Map.Entries("unknown")) { Source = RangeSource.Index }));
+        Test(new(KeyRange.Prefix("m/r/x/"), CompareTarget.Count, CompareOperator.Equal) { Source = RangeSource.Index });
         Test(new(Map.Entries(id), CompareTarget.Count, CompareOperator.Less, 9) { Source = RangeSource.Index });
         Test(new(Map.Entries(id), CompareTarget.Count, CompareOperator.Equal) { Source = RangeSource.Catalog });
-        foreach (string mark in (string[])["0 ", "1 ", "2", "x "])
+        foreach (string mark in (string[])["0 ", "1 ", "2", "2x", "x "])
         {
             log.Add(Put("m/r/3") with { Value = (byte[])[0xC1, .. Utf8($"loom-version {mark}[]")] });
         }
@@ -167,6 +170,13 @@ internal static class GoldenRequests
             .. from kind in Enum.GetValues<TermKind>().Append((TermKind)999)
             from operands in Enumerable.Range(0, 5)
             select new Term(kind, [.. Enumerable.Repeat(Term.True, operands)]),
+            .. from kind in (TermKind[])[TermKind.Member, TermKind.KnownFlags, TermKind.In]
+            select new Term(kind, tag, tag)
+            {
+                Name = "a",
+                Numbers = new Dictionary<string, decimal>(),
+                Values = [],
+            },
             new(TermKind.Element) { Position = Term.MaxLoops - 1 },
             new(TermKind.Element) { Position = Term.MaxLoops },
             new(TermKind.Element) { Position = -1 },
@@ -317,6 +327,52 @@ internal static class GoldenRequests
             };
 
         byte[] Key() => [(byte)('a' + random.Next(9))];
+    }
+
+    /// <summary>Permissions that touch or overlap count as one. A lease needs the right to each of its keys.</summary>
+    private static void RangesOfRights(GoldenLog log)
+    {
+        Random random = new(1);
+        Command[] setup =
+        [
+            new UserAddCommand("root", default, false),
+            new UserRoleCommand(true, "root", "root"),
+            new UserAddCommand("ann", default, false),
+            new AuthSwitchCommand(true),
+        ];
+        Array.ForEach(setup, log.Add);
+        for (int lease = 1; lease <= 25; lease++)
+        {
+            log.Add(new RoleCommand(false, "role"));
+            log.Add(new RoleCommand(true, "role"));
+            log.Add(new UserRoleCommand(true, "ann", "role"));
+            log.Add(new LeaseGrantCommand(lease, 60));
+            for (int i = 0; i < 3; i++)
+            {
+                log.Add(new RolePermissionCommand(true, "role", new(PermissionKind.Write, Range())));
+                log.Add(new PutOperation(Key(), default) { Lease = new(lease) });
+            }
+
+            Caller ann = new("ann", log.AuthRevision);
+            log.Add(new LeaseRevokeCommand(lease) { Caller = ann });
+            for (int i = 0; i < 8; i++)
+            {
+                log.Add(new DeleteCommand(new(Range())) { Caller = ann });
+            }
+        }
+
+        byte[] Key() => random.Next(4) == 0 ? [(byte)('a' + random.Next(4)), 0] : [(byte)('a' + random.Next(5))];
+
+        KeyRange Range()
+        {
+            byte[][] ends = [.. new[] { Key(), Key() }.OrderBy(key => (ReadOnlyMemory<byte>)key, ByteOrder.Instance)];
+            return random.Next(6) switch
+            {
+                0 => KeyRange.Single(ends[0]),
+                1 => KeyRange.From(ends[1]),
+                _ => new(ends[0], ends[1]),
+            };
+        }
     }
 
     /// <summary>Tries each request that names keys with each combination of rights to a map.</summary>

@@ -340,6 +340,10 @@ internal static class GoldenTerms
             },
             A with
             {
+                Name = "ā",
+            },
+            A with
+            {
                 Name = "a b",
             },
             A with
@@ -381,6 +385,8 @@ internal static class GoldenTerms
             """{"x":[{"a":"]}\""},[true,false]],"y":-1.5e3 ,"a":"a long text with \"quotes\" and a \\"}""",
             """{"a name of 15 ch":1,"a name of 16 cha":2,"a name of 17 char":3,"a":"0123456789abcde"}""",
             $"{{{many}\"a\":\"last\"}}",
+            """{"ā":"1","\u0101":"2"}""",
+            """{"a":"1","x":"\n"}""",
             """{"a":"1"} x""",
             """{"a":"1","x":[1,]}""",
             """{"a":"1","b":[]}""",
@@ -395,6 +401,9 @@ internal static class GoldenTerms
         string[] defaults =
         [
             "{\"a\" 1}",
+            "{\"x\" 1,\"a\":\"1\"}",
+            "{x\":1,\"a\":\"1\"}",
+            "{\"x\":,\"a\":\"1\"}",
             "{a:1}",
             "{\"a\":}",
             "{\"a\":1 2}",
@@ -454,7 +463,9 @@ internal static class GoldenTerms
         [
             "plain",
             "a\u0001\u0001b\u0001\u0002",
+            "",
             "00000000000000000007",
+            "18446744073709551615",
             "-9223372036854775801",
             "true",
             "2027-01-05",
