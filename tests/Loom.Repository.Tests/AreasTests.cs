@@ -52,6 +52,19 @@ internal sealed partial class AreasTests
         );
     }
 
+    /// <summary>Only the full tier applies this patch, so it could go stale until the day of a release.</summary>
+    [Test]
+    public void The_patch_of_the_upgrade_finds_the_lines_that_it_changes()
+    {
+        string[] patches = Read(".ci/next-rule.patch").Split("\n+++ b/")[1..];
+        Assert.That(patches, Is.Not.Empty);
+        foreach (string[] lines in patches.Select(patch => patch.Split("\ndiff ")[0].Split('\n')))
+        {
+            IEnumerable<string> old = lines.Where(line => line is [' ' or '-', ..]).Select(line => line[1..]);
+            Assert.That(Read(lines[0]).Split('\n'), Is.SupersetOf(old), lines[0]);
+        }
+    }
+
     private static IEnumerable<string> Listed(string kind) =>
         Rows.Where(row => row[1] == kind).SelectMany(row => row[2..]);
 
