@@ -10,7 +10,7 @@ namespace Loom.Raft.Host;
 internal sealed class StatusBoard(MemberId self, Configuration configuration)
 {
     private readonly object gate = new();
-    private volatile RaftNodeStatus status = new() { MemberId = self, Listed = MemberList.Of(configuration) };
+    private volatile RaftNodeStatus status = new() { MemberId = self, Listed = ShownMembers.Of(configuration) };
     private volatile Configuration inForce = configuration;
     private volatile TaskCompletionSource? changed;
     private volatile bool hasFailed;
@@ -94,7 +94,7 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
         status = next with
         {
             // An observer's status has no list, because all its configurations are committed.
-            Listed = next.Listed ?? (ReferenceEquals(configuration, inForce) ? Listed : MemberList.Of(configuration)),
+            Listed = next.Listed ?? (ReferenceEquals(configuration, inForce) ? Listed : ShownMembers.Of(configuration)),
             LazyPlacement = placement,
             Autopilot = Autopilot?.Reason,
             IsAutopilotIdle = Autopilot == AutopilotAdvice.Idle,

@@ -29,7 +29,7 @@ public sealed record Member(
     public bool IsStandIn { get; init; }
 
     /// <summary>
-    /// What the change that is under way does to this member. Only a <see cref="Model.MemberList"/> sets it, and the
+    /// What the change that is under way does to this member. Only a <see cref="Model.ShownMembers"/> sets it, and the
     /// log does not store it.
     /// </summary>
     internal Model.MemberTransition Transition { get; init; }

@@ -192,7 +192,7 @@ public sealed record RaftNodeStatus
     public IReadOnlyList<MemberId> MissingMembers { get; init; } = [];
 
     /// <summary>
-    /// The members to show, among them those that a change has not removed for good (<see cref="Model.MemberList"/>).
+    /// The members to show, among them those that a change has not removed for good (<see cref="Model.ShownMembers"/>).
     /// It is null only in a status that no running replica has published.
     /// </summary>
     internal Configuration? Listed { get; init; }

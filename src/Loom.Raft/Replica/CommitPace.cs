@@ -14,7 +14,7 @@ internal enum Bottleneck
     Link,
 }
 
-/// <summary>Judges a leader by how long its entries take until it can acknowledge them (rule E8).</summary>
+/// <summary>Measures how long a leader's entries take until it can acknowledge them (rule E8).</summary>
 /// <remarks>
 /// <para>It times some entries until they are both committed and flushed here, and compares that with the time that
 /// they would have taken <i>elsewhere</i>, under another leader. Usually that is the time of the commit, which the other
@@ -65,7 +65,7 @@ internal sealed class CommitPace(RaftCore core, IReplicaLog log, long electionTi
     public long Deadline => flush.Deadline;
 
     /// <summary>Updates the timings, and returns what holds this leader up. Call it after every step, in every role.</summary>
-    public Bottleneck Judge(long now)
+    public Bottleneck Measure(long now)
     {
         flush.Tick(now, log.WriteSequence, log.DurableSequence);
         if (core.Role != RaftRole.Leader)
@@ -76,7 +76,7 @@ internal sealed class CommitPace(RaftCore core, IReplicaLog log, long electionTi
 
         if (Finish(now))
         {
-            JudgeMedians(now);
+            CompareMedians(now);
         }
 
         TakeSample(now);
@@ -200,7 +200,7 @@ internal sealed class CommitPace(RaftCore core, IReplicaLog log, long electionTi
     /// Compares the medians of the entries that were finished lately. The newest one must be slow too, because many
     /// entries that waited behind one large entry weigh on the medians after the delay has passed.
     /// </summary>
-    private void JudgeMedians(long now)
+    private void CompareMedians(long now)
     {
         int finished = Math.Min(committed, flushed);
         long here = finished < MinSamples ? 0 : Median(finished, static sample => sample.Here);

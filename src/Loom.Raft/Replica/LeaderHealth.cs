@@ -43,7 +43,7 @@ internal sealed class LeaderHealth(
     /// <summary>Gives up leadership if this leader is unfit. Call it after every step.</summary>
     public void Check(long now)
     {
-        Bottleneck bottleneck = pace.Judge(now);
+        Bottleneck bottleneck = pace.Measure(now);
         if (bottleneck == Bottleneck.Link)
         {
             Resign(now);

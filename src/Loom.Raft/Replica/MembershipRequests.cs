@@ -63,7 +63,7 @@ internal sealed class MembershipRequests(
         // Check for unknown members now, because later a missing member may be one that this very change has removed.
         // A member that is still listed is known: the caller waits for the change that removes it (rule E17).
         ConfigurationAt committed = core.Configurations.Last(at => at.Index <= core.Commit);
-        if (MembershipPlan.UnknownOf(MemberList.Of(core.Configurations, core.Commit), request.Change) is { } unknown)
+        if (MembershipPlan.UnknownOf(ShownMembers.Of(core.Configurations, core.Commit), request.Change) is { } unknown)
         {
             effects.Changes.Add(
                 new MembershipCompletion(request, new MembershipOutcome(0, unknown.Refusal, unknown.Reason))

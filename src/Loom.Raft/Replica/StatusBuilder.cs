@@ -86,12 +86,12 @@ internal sealed class StatusBuilder(
     /// <summary>Lists the members anew if a configuration was appended, committed or rolled back.</summary>
     private void UpdateList()
     {
-        Configuration committed = MemberList.CommittedOf(core.Configurations, core.Commit);
+        Configuration committed = ShownMembers.CommittedOf(core.Configurations, core.Commit);
         if (!ReferenceEquals(listedNewest, core.Configuration) || !ReferenceEquals(listedCommitted, committed))
         {
             listedNewest = core.Configuration;
             listedCommitted = committed;
-            listed = MemberList.Of(core.Configurations, core.Commit);
+            listed = ShownMembers.Of(core.Configurations, core.Commit);
         }
     }
 

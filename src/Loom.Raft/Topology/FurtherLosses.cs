@@ -44,7 +44,7 @@ internal static class FurtherLosses
         string apart = cut is null ? "" : $"{NameOf(cut.One)} and {NameOf(cut.Other)} do not hear each other. ";
         return $"{away}{apart}{Left(configuration, lost, cuts, missing.Length > 0 ? " more" : "")}";
 
-        string NameOf(MemberId id) => MemberList.Of(configuration).Find(id)?.Name ?? id.ToString();
+        string NameOf(MemberId id) => ShownMembers.Of(configuration).Find(id)?.Name ?? id.ToString();
     }
 
     /// <summary>

@@ -200,7 +200,7 @@ internal sealed class ClusterChecker(Scheduler scheduler, double fastestSpeed, l
             return;
         }
 
-        Configuration listed = MemberList.Of(view.Configurations, view.Commit);
+        Configuration listed = ShownMembers.Of(view.Configurations, view.Commit);
         foreach (MemberId voter in committed.Voters.Union(committed.OutgoingVoters))
         {
             if (listed.Find(voter)?.Role != MemberRole.Voter)

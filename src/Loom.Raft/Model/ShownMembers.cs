@@ -7,7 +7,7 @@ namespace Loom.Raft.Model;
 /// Until then a voter may still go by the joint configuration, or a new leader may drop the change.</para>
 /// <para>So the list has the members of both sides of a change, and each that votes on either side is a voter.</para>
 /// </remarks>
-internal static class MemberList
+internal static class ShownMembers
 {
     /// <summary>Returns the list of a member that has these configurations in its log, and this commit index.</summary>
     public static Configuration Of(IReadOnlyList<ConfigurationAt> log, long commit) =>

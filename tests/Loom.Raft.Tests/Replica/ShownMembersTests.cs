@@ -8,7 +8,7 @@ using NUnit.Framework;
 namespace Loom.Raft.Tests.Replica;
 
 /// <summary>E17: a list calls a member gone only when it can be stopped.</summary>
-internal sealed class MemberListTests
+internal sealed class ShownMembersTests
 {
     private ReplicaCluster cluster = null!;
     private ReplicaNode leader = null!;
@@ -88,7 +88,7 @@ internal sealed class MemberListTests
             }
         );
 
-        Configuration listed = MemberList.Of(ConfigurationCodec.Decode(ConfigurationCodec.Encode(joint)));
+        Configuration listed = ShownMembers.Of(ConfigurationCodec.Decode(ConfigurationCodec.Encode(joint)));
 
         Assert.That(
             listed.Members.Select(member => $"{member.Name} {member.Role} {member.Transition}"),
