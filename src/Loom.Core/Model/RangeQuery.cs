@@ -23,7 +23,10 @@ public sealed record RangeQuery
     /// <summary>The direction of the sort. By default the keys come in ascending order.</summary>
     public SortOrder SortOrder { get; init; }
 
-    /// <summary>What to sort by.</summary>
+    /// <summary>
+    /// What to sort by. With a <see cref="Limit"/>, also set <see cref="SortOrder"/>. Otherwise only the first keys are
+    /// sorted, one more than the limit, as in etcd.
+    /// </summary>
     public SortTarget SortTarget { get; init; }
 
     /// <summary>Whether to return the keys without their values.</summary>

@@ -16,16 +16,16 @@ internal sealed class CatalogShares
     /// <summary>From this <see cref="UsedShareOf"/> on, the doctor warns.</summary>
     public const double WarningShare = 0.8;
 
-    private readonly ImmutableDictionary<string, long> bytesOfOwner;
+    private readonly ImmutableSortedDictionary<string, long> bytesOfOwner;
 
-    private CatalogShares(ImmutableDictionary<string, long> bytesOfOwner, long bytes)
+    private CatalogShares(ImmutableSortedDictionary<string, long> bytesOfOwner, long bytes)
     {
         this.bytesOfOwner = bytesOfOwner;
         Bytes = bytes;
     }
 
     public static CatalogShares Empty { get; } =
-        new(ImmutableDictionary.Create<string, long>(StringComparer.Ordinal), 0);
+        new(ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal), 0);
 
     /// <summary>The size of all indexes and shapes, as <see cref="CatalogIndex.Bytes"/> counts it.</summary>
     public long Bytes { get; }
