@@ -11,7 +11,7 @@ parser = argparse.ArgumentParser()
 parser.add_argument("loom")
 parser.add_argument("--link", type=float, default=5)
 parser.add_argument("--written", type=float, default=8)
-parser.add_argument("--value", type=int, default=100_000)
+parser.add_argument("--value", type=int, default=30_000)
 parser.add_argument("--seconds", type=int, default=20)
 parser.add_argument("--queue", type=int, default=20, help="how long packets may wait before the link, in ms")
 parser.add_argument("--all", action="store_true")
@@ -44,7 +44,7 @@ def start(directory):
             ip link add c{m} type veth peer name lan netns m{m}; ip addr add 10.1.{m}.1/24 dev c{m}; ip link set c{m} up
             ip -n m{m} addr add 10.1.{m}.2/24 dev lan; ip -n m{m} link set lan up""")
         flags = f"--name m{m} --data-dir {directory}/m{m} --initial-cluster {cluster} --listen-client-urls http://10.1.{m}.2:2379"
-        subprocess.Popen(["ip", "netns", "exec", f"m{m}", given.loom, "serve", *flags.split()], stderr=subprocess.DEVNULL)
+        subprocess.Popen(["ip", "netns", "exec", f"m{m}", given.loom, "serve", *flags.split()], stderr=open(f"{directory}/log", "a"))
 
 
 def await_leader():
@@ -91,4 +91,5 @@ with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
     pause = max(later - earlier for earlier, later in zip(times, times[1:]))
     slowest = max((took for _, took in acknowledged), default=float("nan"))
     terms = max(int(call(m, "maintenance/status", {})["raftTerm"]) for m in MEMBERS) - term
-    print(f"longest pause {pause:.1f} s, slowest put {slowest:.1f} s, {len(times) - 2} of {sent} puts, {terms} new terms")
+    resigned = open(f"{directory}/log").read().count("writes pile up on its links")
+    print(f"longest pause {pause:.1f} s, slowest put {slowest:.1f} s, {len(times) - 2} of {sent} puts, {terms} new terms, {resigned} by stepping down")
