@@ -22,6 +22,7 @@ internal static class GoldenImports
 
     private static void Refusals(GoldenLog log)
     {
+        log.TimePerEntry = 1_000_000_007;
         // A store with a lease or a shape is not empty.
         log.Add(new LeaseGrantCommand(1, 60));
         log.Add(new ImportBegin(Run, 70));
@@ -136,6 +137,7 @@ internal static class GoldenImports
 
     private static void LeasesAtLimits(GoldenLog log)
     {
+        log.TimePerEntry = 1_000_000_007;
         const int Free = 3;
         ImportedRecord leased = new(2, 0, Utf8("a"), default, Create: 2, Version: 1, Lease: -1);
         log.Add(new ImportBegin(Run, 70));
@@ -184,8 +186,13 @@ internal static class GoldenImports
         log.Add(new UserAddCommand("root", Utf8("ours"), true));
         log.Add(new UserRoleCommand(true, "root", "root"));
 
+        log.Add(new UserAddCommand("Ann", Utf8("ours"), true));
+        log.Add(new UserAddCommand("ann", Utf8("ours"), true));
+        log.Add(new RoleCommand(true, "both"));
+        log.Add(new RoleCommand(true, "ours"));
+
         // An import can follow another while no key is written.
-        Import(new(false, 9, 0, [root], []));
+        Import(new(false, 9, 0, [root], [new("both", large[..1])]));
         log.Add(new AuthSwitchCommand(true));
         long beforeSwitch = log.AuthRevision;
         Import(new(false, 3, 0, [root with { Name = "ann" }, root with { PasswordHash = Utf8("other") }], []));

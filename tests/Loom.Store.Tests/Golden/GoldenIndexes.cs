@@ -42,7 +42,16 @@ internal static class GoldenIndexes
             Test(new(Map.Entries(index.Id), CompareTarget.Mod, CompareOperator.Less, log.Revision + offset));
         }
 
-        log.Add(Change(IndexAction.NoteUse));
+        // After a compaction, a condition must not rely on the birth of an entry below it.
+        log.Add(Put("other"));
+        log.Add(new CompactCommand(log.Revision));
+        Test(new(Map.Entries(index.Id), CompareTarget.Mod, CompareOperator.Less, log.Revision));
+        for (int note = 0; note < 8; note++)
+        {
+            log.Add(Change(IndexAction.NoteUse));
+        }
+
+        log.Add(Change(IndexAction.NoteVerified) with { Version = 3 });
         log.Add(IndexOperation.Problem(Map, index.Id, "a problem"));
         log.Add(Change(IndexAction.NoteVerified) with { Version = 2 });
         log.Add(Change(IndexAction.Drop));
@@ -139,6 +148,7 @@ internal static class GoldenIndexes
             Read(Term.Of(Scalar.OfJson(Utf8("\"open")))),
             Read(Element, "no form"),
             Element,
+            new(TermKind.Convert, Read(Element, KeyForms.Decimal)) { Form = KeyForms.Decimal },
             new(TermKind.Less, Element, Term.Of(Scalar.OfJson(Utf8("1.50")))),
             new(TermKind.BitAnd, Read(Element, KeyForms.Decimal), Read(Element, KeyForms.Decimal)),
             new(TermKind.Add, Read(Element), Read(Element)),

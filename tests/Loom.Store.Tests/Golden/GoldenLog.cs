@@ -18,6 +18,8 @@ namespace Loom.Store.Tests.Golden;
 /// <param name="Payload">The bytes of the command. A file has them compressed, since some are large and repetitive.</param>
 internal sealed record GoldenEntry(string Result, long ClusterTime, byte[] Payload)
 {
+    public bool IsApplied => Result.Contains(" Applied ", StringComparison.Ordinal);
+
     public static GoldenEntry Parse(string line)
     {
         string[] fields = line.Split(" | ");
@@ -55,6 +57,9 @@ internal sealed class GoldenLog : IDisposable
     /// <summary>The cluster time of the next entries, in nanoseconds.</summary>
     public long Time { get; set; }
 
+    /// <summary>The nanoseconds by which the cluster time advances before each command.</summary>
+    public long TimePerEntry { get; set; }
+
     public long Revision => machine.Revision;
 
     public LoomStateMachine Machine => machine;
@@ -71,8 +76,11 @@ internal sealed class GoldenLog : IDisposable
 
     public static DeleteOperation Delete(string prefix) => new(KeyRange.Prefix(prefix));
 
-    public void Add(Command command) =>
-        Apply(CommandWriter.Encode(command with { Date = FirstDate + Entries.Count, Level = FeatureLevel.Newest }));
+    public void Add(Command command)
+    {
+        Time += TimePerEntry;
+        Apply(CommandWriter.Encode(command with { Date = NextDate(), Level = FeatureLevel.Newest }));
+    }
 
     /// <summary>Adds one transaction with these operations.</summary>
     public void Add(params Operation[] operations) => Add(new TransactionCommand(new([], operations, [])));
@@ -109,7 +117,7 @@ internal sealed class GoldenLog : IDisposable
         }
 
         copy.Add(command);
-        return copy.Entries[^1].Result.Contains(" Applied ", StringComparison.Ordinal);
+        return copy.Entries[^1].IsApplied;
     }
 
     /// <summary>Applies an encoded command, and returns its result.</summary>
@@ -131,6 +139,15 @@ internal sealed class GoldenLog : IDisposable
         );
         Entries.Add(new(result, Time, payload));
         return result;
+    }
+
+    /// <summary>Dates mostly rise. But writes overtake each other by seconds, and now and then a clock is hours off.</summary>
+    private long NextDate()
+    {
+        Random random = new(Entries.Count);
+        int[] spreads = [0, 0, 2, 3_000, 3_000, 70_000];
+        int spread = random.Next(50) == 0 ? 7_200_000 : spreads[random.Next(spreads.Length)];
+        return FirstDate + (700L * (Entries.Count / 2)) + random.Next(-spread, spread);
     }
 
     /// <summary>Hashes what is derived from the entries: the history, its dates, the counts of leases and tokens, and indexes.</summary>

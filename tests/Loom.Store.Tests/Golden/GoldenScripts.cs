@@ -38,9 +38,7 @@ internal static class GoldenScripts
             .. GoldenImports.Scripts,
             ("random-keys", RandomKeys),
             ("random-entries", RandomEntries),
-            ("random-maps", log => RandomMaps(log, seed: 1, withUsers: false)),
-            ("random-users-1", log => RandomMaps(log, seed: 2, withUsers: true)),
-            ("random-users-2", log => RandomMaps(log, seed: 3, withUsers: true)),
+            .. Enum.GetValues<CommandMix>().Select(Drawn),
         ];
 
     private static (string, Action<GoldenLog>) FromTranscript(string path)
@@ -83,13 +81,18 @@ internal static class GoldenScripts
         }
     }
 
-    private static void RandomMaps(GoldenLog log, int seed, bool withUsers)
+    private static (string, Action<GoldenLog>) Drawn(CommandMix mix)
     {
-        RandomCommands commands = new(new Random(seed), log.Machine, withUsers);
-        while (log.Entries.Count < 1500)
+        return ($"random-{mix.ToString().ToLowerInvariant()}", Run);
+
+        void Run(GoldenLog log)
         {
-            log.Time += Second / 2;
-            log.Add(commands.Next());
+            RandomCommands commands = new(new Random((int)mix), log.Machine, mix);
+            log.TimePerEntry = (Second / 2) + 1;
+            while (log.Entries.Count < 1500)
+            {
+                log.Add(commands.Next());
+            }
         }
     }
 
@@ -177,6 +180,12 @@ internal static class GoldenScripts
         log.Time++;
         log.Add(new LeaseExpireCommand(LeaderTerm + 1, [3]));
         log.Add(new LeaseExpireCommand(LeaderTerm, [3]));
+
+        // Each lease of a command has its own expiry, and the second one here has been renewed since.
+        Array.ForEach([5, 6, 7], id => log.Add(new LeaseGrantCommand(id, id)));
+        log.Add(
+            new LeaseExpireCommand(LeaderTerm, [5, 6, 7]) { SilentExpiries = [15 * Second, 15 * Second, 17 * Second] }
+        );
 
         // The keys of this lease exceed the budget, so it ends in steps.
         log.Add(new LeaseGrantCommand(4, 10));

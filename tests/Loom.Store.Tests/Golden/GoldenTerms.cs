@@ -6,7 +6,7 @@ namespace Loom.Store.Tests.Golden;
 
 /// <summary>
 /// The scripts of the golden logs for the evaluator. Each defines the terms for one type as indexes of one map, and puts a
-/// record <c>{"a":…,"b":…}</c> for each pair of values. So one line pins all those terms on one pair.
+/// record <c>{"a":…,"b":…}</c> for each pair of values, first chosen and then drawn ones. So one line pins all those terms on one pair.
 /// </summary>
 /// <remarks>A value of the wrong type would hide all results of its line. <see cref="GoldenIndexes.Selectors"/> has those.</remarks>
 internal static class GoldenTerms
@@ -14,6 +14,11 @@ internal static class GoldenTerms
     private static readonly Term Record = new(TermKind.Record);
     private static readonly Term A = new(TermKind.Member, Record) { Name = "a" };
     private static readonly Term B = new(TermKind.Member, Record) { Name = "b" };
+
+    // Only the drawn records have these members.
+    private static readonly Term Number = Read(A with { Name = "n" }, KeyForms.Integer);
+    private static readonly Term Factor = Read(A with { Name = "f" }, KeyForms.Double);
+    private static readonly Term Span = Read(A with { Name = "d" }, KeyForms.Duration);
 
     private static readonly TermKind[] Orders =
     [
@@ -89,7 +94,7 @@ internal static class GoldenTerms
         Family(KeyForms.Float, Binary(Operators, KeyForms.Float), "0.1 \"0.1\" 16777217");
         Pairs(
             log,
-            "bool",
+            KeyForms.Bool,
             [
                 .. Binary([.. Orders, TermKind.And, TermKind.Or], KeyForms.Bool),
                 new(TermKind.Not, Read(A, KeyForms.Bool)),
@@ -103,7 +108,9 @@ internal static class GoldenTerms
         void Family(string form, IEnumerable<Term> own, string values)
         {
             Term value = Read(A, form);
-            IEnumerable<Term> cast = casts.Select(one => one with { Operands = [value] });
+            IEnumerable<Term> cast = casts
+                .Where(one => form != KeyForms.Decimal || one.Form != form)
+                .Select(one => one with { Operands = [value] });
             Pairs(log, form, [value, .. Binary(Orders, form), .. own, .. cast, .. Listed(value)], values.Split(' '));
         }
     }
@@ -127,6 +134,8 @@ internal static class GoldenTerms
             .. Listed(a),
             new(TermKind.Substring, a, length, Constant(2)),
             new(TermKind.Substring, a, Constant(-1), length),
+            new(TermKind.Substring, a, Constant(1), Number),
+            new(TermKind.Substring, a, Number, Constant(1)),
             new(TermKind.Replace, a, b, Term.Of(Scalar.Of("<>"))),
             new(TermKind.Replace, a, Term.Of(Scalar.Of("a")), b),
         ];
@@ -147,7 +156,7 @@ internal static class GoldenTerms
             "\\u007f",
             new('a', 300),
         ];
-        Pairs(log, "text", terms, ["null", .. texts.Select(text => $"\"{text}\"")]);
+        Pairs(log, KeyForms.String, terms, ["null", .. texts.Select(text => $"\"{text}\"")]);
 
         // Each letter of the tables of case and of accents, and each kind of white space.
         Define(log, "letters", [a, .. ofOne.Select(kind => new Term(kind, a))]);
@@ -198,6 +207,9 @@ internal static class GoldenTerms
             new(TermKind.Add, time, day),
             new(TermKind.Subtract, time, day),
             new(TermKind.AddMonths, time, Constant(1)),
+            new(TermKind.AddMonths, time, Number),
+            new(TermKind.Add, time, Span),
+            new(TermKind.Subtract, time, Span),
         ];
         Quoted(
             KeyForms.Time,
@@ -211,7 +223,13 @@ internal static class GoldenTerms
         );
         Quoted(
             KeyForms.Date,
-            [.. Parts(date, ofClock), new(TermKind.Add, date, day), new(TermKind.AddMonths, date, Constant(13))],
+            [
+                .. Parts(date, ofClock),
+                new(TermKind.Add, date, day),
+                new(TermKind.Add, date, Span),
+                new(TermKind.AddMonths, date, Number),
+                new(TermKind.AddMonths, date, Constant(13)),
+            ],
             "2027-01-31 2028-02-29 9999-12-31"
         );
         Quoted(KeyForms.TimeOfDay, Parts(Read(A, KeyForms.TimeOfDay), ofClock), "01:02:03.5 23:59:59");
@@ -222,7 +240,12 @@ internal static class GoldenTerms
         ));
         Quoted(
             KeyForms.Duration,
-            [.. Parts(span, ofSpan), .. Binary([TermKind.Add, TermKind.Subtract], KeyForms.Duration), .. scaled],
+            [
+                .. Parts(span, ofSpan),
+                .. Binary([TermKind.Add, TermKind.Subtract], KeyForms.Duration),
+                .. scaled,
+                new(TermKind.Multiply, span, Factor),
+            ],
             "1.02:03:04.5 -00:00:01 10675199.02:48:05.4775807"
         );
         Quoted(
@@ -315,7 +338,9 @@ internal static class GoldenTerms
                 new(TermKind.Last, A, Term.True, name) { Position = 1 },
             ];
             Define(log, form, [.. loops, .. others]);
-            foreach (string list in (string[])["null", "[]", "[null]", .. lists])
+            GoldenValues values = new(new Random(log.Entries.Count));
+            IEnumerable<string> drawn = Enumerable.Range(0, 60).Select(_ => values.ListOf(form));
+            foreach (string list in (string[])["null", "[]", "[null]", .. lists, .. drawn])
             {
                 log.Add(Put($"{form}/r/1", $"{{\"a\":{list}}}"));
             }
@@ -455,6 +480,12 @@ internal static class GoldenTerms
         {
             log.Add(Put("enum/r/1", $"{{\"a\":{value}}}"));
         }
+
+        GoldenValues drawn = new(new Random(1));
+        for (int i = 0; i < 80; i++)
+        {
+            log.Add(Put("enum/r/1", $"{{\"a\":{drawn.EnumOf([.. numbers.Keys, "Blue", "3", "-1"])}}}"));
+        }
     }
 
     private static void Keys(GoldenLog log)
@@ -496,6 +527,21 @@ internal static class GoldenTerms
         foreach (string a in values)
         {
             Array.ForEach(values, b => log.Add(Put($"{map}/r/1", $"{{\"a\":{a},\"b\":{b}}}")));
+        }
+
+        // The name of most maps is the form of their values.
+        GoldenValues drawn = new(new Random(log.Entries.Count));
+        string form = map == "new-date" ? KeyForms.Integer : map;
+        for (int i = 0; i < (form == KeyForms.String ? 300 : 80); i++)
+        {
+            string others =
+                $"\"n\":{drawn.Of(KeyForms.Integer)},\"f\":{drawn.Of(KeyForms.Double)},\"d\":{drawn.Of(KeyForms.Duration)}";
+            log.Add(Put($"{map}/r/1", $"{{\"a\":{drawn.Of(form)},\"b\":{drawn.Of(form)},{others}}}"));
+        }
+
+        if (log.Entries[^80..].Count(entry => !entry.IsApplied) > 20)
+        {
+            throw new InvalidOperationException($"A term of {map} refuses most records, and so hides all others.");
         }
 
         log.Add(Delete($"{map}/"));

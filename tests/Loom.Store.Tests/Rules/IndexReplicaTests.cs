@@ -74,7 +74,11 @@ internal sealed class IndexReplicaTests
         DirectoryInfo root = Directory.CreateTempSubdirectory("loom-entries-");
         using (CheckpointDirectory steady = new(root.CreateSubdirectory("steady").FullName))
         {
-            RandomCommands commands = new(new Random(seed), steady.Machine, withUsers: seed % 2 == 1);
+            RandomCommands commands = new(
+                new Random(seed),
+                steady.Machine,
+                (CommandMix)(seed % Enum.GetValues<CommandMix>().Length)
+            );
             for (int round = 0; round < 6; round++)
             {
                 using CheckpointDirectory other = new(root.CreateSubdirectory("other").FullName);

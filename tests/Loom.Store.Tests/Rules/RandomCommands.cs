@@ -9,14 +9,36 @@ using Loom.Store.State;
 
 namespace Loom.Store.Tests.Rules;
 
+/// <summary>Which commands <see cref="RandomCommands"/> draws most. A rare state needs many commands of its own kind.</summary>
+internal enum CommandMix
+{
+    /// <summary>All kinds, without authentication.</summary>
+    Maps,
+
+    /// <summary>All kinds, by users whose rights change.</summary>
+    Rights,
+
+    /// <summary>Changes of the catalog, conditions on indexes, and the writes between them.</summary>
+    Indexes,
+
+    /// <summary>Records under unique indexes, whose builds often stay unfinished.</summary>
+    Uniques,
+
+    /// <summary>Leases of several users, and their keys.</summary>
+    Leases,
+
+    /// <summary>Users, roles and tokens.</summary>
+    Users,
+}
+
 /// <summary>
 /// Draws commands of all kinds for one store: by users with changing rights, on leases, and on maps with all forms of index.
 /// It looks at the store, so that most numbers in a command lie at the edge of a rule.
 /// </summary>
 /// <param name="random">The source of chance.</param>
 /// <param name="machine">The store to which the commands are applied.</param>
-/// <param name="withUsers">Whether authentication is mostly enabled. Without it, fewer commands are refused.</param>
-internal sealed class RandomCommands(Random random, LoomStateMachine machine, bool withUsers)
+/// <param name="mix">Which commands come most often.</param>
+internal sealed class RandomCommands(Random random, LoomStateMachine machine, CommandMix mix)
 {
     /// <summary>The term that the entries must have.</summary>
     public const long Term = 1;
@@ -27,7 +49,8 @@ internal sealed class RandomCommands(Random random, LoomStateMachine machine, bo
     private static readonly string[] Prefixes = ["a", "m", "m/", "m/r/", "m/n/", "m/n/r/", "m/~fill/"];
 
     private readonly RandomRecords records = new(random);
-    private readonly Queue<Command> planned = new(withUsers ? EnableUsers() : []);
+    private readonly Queue<Command> planned = new(HasUsers(mix) ? EnableUsers() : []);
+    private readonly bool withUsers = HasUsers(mix);
 
     private StateGeneration State => machine.Current;
 
@@ -38,7 +61,30 @@ internal sealed class RandomCommands(Random random, LoomStateMachine machine, bo
             return next;
         }
 
-        Command command = random.Next(100) switch
+        Command command = OneIn(4) ? AnyCommand() : OfMix();
+        bool isOfStore = command is ControlCommand and not (LeaseGrantCommand or LeaseRevokeCommand);
+        return command with { Caller = isOfStore && !OneIn(10) ? null : Caller(), Budget = Budget() };
+    }
+
+    private static bool HasUsers(CommandMix mix) => mix is CommandMix.Rights or CommandMix.Leases or CommandMix.Users;
+
+    private Command OfMix() =>
+        (mix, random.Next(10)) switch
+        {
+            (CommandMix.Indexes, < 5) or (CommandMix.Uniques, < 2) => new TransactionCommand(CatalogChange()),
+            (CommandMix.Indexes, < 7) => new TransactionCommand(new([ConditionOnIndex()], [Put()], [])),
+            (CommandMix.Indexes, 7) => new CompactCommand(Past()),
+            (CommandMix.Uniques, < 4) => new TransactionCommand(new([], [Put(), OneIn(2) ? Put() : Delete()], [])),
+            (CommandMix.Indexes or CommandMix.Uniques, _) => new PutCommand(Put()),
+            (CommandMix.Leases, < 5) => LeaseChange(),
+            (CommandMix.Leases, < 8) => new PutCommand(Put() with { Lease = new(random.Next(5)) }),
+            (CommandMix.Leases, _) => new DeleteCommand(Delete()),
+            (CommandMix.Users, _) => UserChange(),
+            _ => AnyCommand(),
+        };
+
+    private Command AnyCommand() =>
+        random.Next(100) switch
         {
             < 16 => new PutCommand(Put()),
             < 20 => new DeleteCommand(Delete()),
@@ -50,9 +96,6 @@ internal sealed class RandomCommands(Random random, LoomStateMachine machine, bo
             < 85 => AlarmForAWhile(),
             _ => withUsers ? UserChange() : new PutCommand(Put()),
         };
-        bool isOfStore = command is ControlCommand and not (LeaseGrantCommand or LeaseRevokeCommand);
-        return command with { Caller = isOfStore && !OneIn(10) ? null : Caller(), Budget = Budget() };
-    }
 
     private static IEnumerable<Command> EnableUsers() =>
         [
@@ -230,7 +273,10 @@ internal sealed class RandomCommands(Random random, LoomStateMachine machine, bo
         byte[] shape = OneIn(5) ? [] : State.Catalog.ShapeOf(map.Name).Shape;
         IndexOperation one = random.Next(24) switch
         {
-            < 5 => IndexOperation.Define(map, Any(RandomRecords.Indexes)),
+            < 5 => IndexOperation.Define(
+                map,
+                Any(Array.FindAll(RandomRecords.Indexes, index => index.IsUnique || mix != CommandMix.Uniques))
+            ),
             < 9 => change with { Action = IndexAction.Drop },
             < 12 => change with { Records = unbuilt },
             < 15 => change with { Records = unbuilt with { End = RecordKey(map) } },
@@ -253,9 +299,16 @@ internal sealed class RandomCommands(Random random, LoomStateMachine machine, bo
             < 5 => new LeaseGrantCommand(id, Any(1, 5, 20, 100), (LeaseTraits)random.Next(3)),
             5 => new LeaseRevokeCommand(id),
             6 => new LeaseRenewCommand(ids),
+            7 => new LeaseExpireCommand(Term, ids)
+            {
+                SilentExpiries = [.. ids.Select(one => ExpiryOf(one) - random.Next(2))],
+            },
             _ => new LeaseExpireCommand(OneIn(6) ? Term + 1 : Term, ids),
         };
     }
+
+    private long ExpiryOf(long id) =>
+        machine.ReadLeases((table, _) => table.TryFind(id, out Lease lease) ? lease.Expiry : 1);
 
     /// <summary>An alarm that stayed would refuse most of what follows.</summary>
     private AlarmCommand AlarmForAWhile()
@@ -273,8 +326,17 @@ internal sealed class RandomCommands(Random random, LoomStateMachine machine, bo
 
     private Command UserChange()
     {
-        string user = OneIn(8) ? "root" : Any(Users);
-        string role = OneIn(12) ? "root" : Any(Roles);
+        // Names that differ only in case or in an accent are different names, and sort by their code units.
+        string[] similar = ["Ann", "ANN", "änn", "ann ", "One", "Root", "Ａ", "😀"];
+        bool isSimilar = mix == CommandMix.Users && OneIn(2);
+        string user =
+            isSimilar ? Any(similar)
+            : OneIn(8) ? "root"
+            : Any(Users);
+        string role =
+            isSimilar && OneIn(2) ? Any(similar)
+            : OneIn(12) ? "root"
+            : Any(Roles);
         long revision = State.Auth.State.Revision;
         byte[] digest = [.. new byte[31], (byte)random.Next(256)];
         Permission? granted = State.Auth.State.FindRole(role)?.Permissions is { Count: > 0 } all ? Any([.. all]) : null;
@@ -289,7 +351,7 @@ internal sealed class RandomCommands(Random random, LoomStateMachine machine, bo
             < 27 => new UserRoleCommand(!OneIn(3), user, role),
             < 30 => new RoleCommand(!OneIn(6), role),
             < 32 => new UserAddCommand(user, digest, !OneIn(3)),
-            32 => OneIn(3) ? new UserDeleteCommand(user) : new AuthSwitchCommand(true),
+            32 => OneIn(3) ? new UserDeleteCommand(user) : new AuthSwitchCommand(mix != CommandMix.Users || !OneIn(4)),
             < 35 => new UserPasswordCommand(user, digest),
             < 37 => new AuthenticateCommand(user, digest, revision - (OneIn(4) ? 1 : 0)),
             _ => new TokenUseCommand([new(digest, new(user, Math.Max(1, revision - random.Next(12)), 1))]),

@@ -36,6 +36,8 @@ internal sealed class RandomRecords(Random random)
         Index("unique-partial", new([At], Where: IsLarge), isUnique: true),
         Index("unique-default", new([Code]), isUnique: true),
         Index("unique-mixed", new([Code, Size]), isUnique: true),
+        Index("unique-mixed-last", new([Size, Code]), isUnique: true),
+        Index("unique-defaults", new([Code, new(TermKind.Upper, Code)]), isUnique: true),
         Index("required", new([Read(Member("Code") with { Kind = TermKind.RequiredMember })])),
         Index("unique-required", new([Read(Member("At") with { Kind = TermKind.RequiredMember })]), isUnique: true),
         Index("tags", new([Read(Element), Size], Member("Tags"))),

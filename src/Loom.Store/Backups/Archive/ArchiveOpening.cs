@@ -72,7 +72,7 @@ internal sealed class ArchiveOpening(ArchiveContext context)
         {
             // A member that lacks the key must not go on without it, or with another.
             throw new IOException(
-                $"{exception.Message} If that key is lost for good, start the archive anew: add --ignore-backups-of {current.Name} (LoomOptions.IgnoreBackupsOf).",
+                $"{exception.Message} If that key is lost for good, start the archive anew (LoomOptions.IgnoreBackupsOf): add --ignore-backups-of {current.Name}",
                 exception
             );
         }
@@ -129,7 +129,7 @@ internal sealed class ArchiveOpening(ArchiveContext context)
         );
         return new ArchiveAheadException(
             $"The archive has writes that this cluster lacks, up to revision {current.Newest.Revision} of {ArchiveErrors.Text(current.Newest.Time)}, so this cluster does not take it over. "
-                + $"To get those writes back, and lose what was written here since, {restore}. Also add --restore-bump-revision {bump}. "
+                + $"To get those writes back, and lose what was written here since, {restore}. Also raise the revision (LoomOptions.RestoreRevisionBump) with --restore-bump-revision {bump}. "
                 + $"To give them up (LoomOptions.IgnoreBackupsOf), restart this member with --ignore-backups-of {current.Name}"
         );
     }
