@@ -1,5 +1,5 @@
+using System.Runtime.InteropServices;
 using System.Text;
-using Loom.Platform;
 
 namespace Loom.Core.Model;
 
@@ -15,6 +15,22 @@ internal static class Bytes
     /// </summary>
     public static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
-    public static int Hash(ReadOnlyMemory<byte> bytes, long more) =>
-        (int)Crc32C.Append(Crc32C.Append(Crc32C.Start, more), bytes.Span);
+    /// <summary>Returns a hash for a table in memory. It differs between processes, so nothing may store it.</summary>
+    /// <remarks>
+    /// Callers choose the bytes. With a hash that they can predict, thousands of their keys could fall into one bucket,
+    /// and each lookup would pass them all. The hash of strings is the one that .NET has made against that.
+    /// </remarks>
+    public static int Hash(ReadOnlySpan<byte> bytes, long more)
+    {
+        int oddByte = bytes.Length % 2 == 1 ? 1 + bytes[^1] : 0;
+        return HashCode.Combine(
+            string.GetHashCode(MemoryMarshal.Cast<byte, char>(bytes)),
+            oddByte,
+            (int)more,
+            more >> 32
+        );
+    }
+
+    /// <inheritdoc cref="Hash(ReadOnlySpan{byte}, long)"/>
+    public static int Hash(ReadOnlyMemory<byte> bytes, long more) => Hash(bytes.Span, more);
 }

@@ -219,6 +219,40 @@ internal sealed class CatalogLimitsTests
         Assert.That(log.Entries[^1].Result, Does.Contain(nameof(LoomErrorCode.RequestTooExpensive)));
     }
 
+    /// <summary>A lookup in a list of constants is charged as one term, so it must not pass them all.</summary>
+    [Test]
+    public void Values_that_differ_only_in_some_bits_have_different_hashes()
+    {
+        Func<int, Scalar>[] families =
+        [
+            i => Scalar.Of((Int128)i << 64),
+            i => Scalar.Of(((long)i << 32) | (uint)i),
+            i => Scalar.Of(new decimal(i, i, 0, isNegative: false, scale: 0)),
+            i => Scalar.Of(BitConverter.Int64BitsToDouble(((long)i << 32) | (uint)i)),
+        ];
+        foreach (Func<int, Scalar> family in families)
+        {
+            Assert.That(
+                Enumerable.Range(1, 1000).DistinctBy(i => family(i).GetHashCode()).Count(),
+                Is.GreaterThan(990)
+            );
+        }
+    }
+
+    [Test]
+    public void Equal_values_have_equal_hashes()
+    {
+        Scalar[][] equals =
+        [
+            [Scalar.Of(1.5m), Scalar.Of(1.500m)],
+            [Scalar.Of(0m), Scalar.Of(-0.00m)],
+            [Scalar.Of(0.0), Scalar.Of(-0.0)],
+            [Scalar.Of(double.NaN), Scalar.Of(-double.NaN)],
+            [Scalar.Of(DateTime.UnixEpoch), Scalar.Of(DateTimeOffset.UnixEpoch.ToOffset(TimeSpan.FromHours(2)))],
+        ];
+        Assert.That(equals.Select(values => values.ToHashSet().Count), Is.All.EqualTo(1));
+    }
+
     [Test]
     public void The_owners_survive_a_checkpoint_and_the_size_of_the_state_is_exact()
     {

@@ -185,19 +185,38 @@ internal readonly struct Scalar : IEquatable<Scalar>
 
     public override bool Equals(object? obj) => obj is Scalar other && Equals(other);
 
+    /// <summary>Hashes all bits that <see cref="Equals(Scalar)"/> compares, so that no caller can make many values collide.</summary>
     public override int GetHashCode() =>
         Kind switch
         {
-            ScalarKind.Decimal => Decimal.GetHashCode(),
-            ScalarKind.Double => Double.GetHashCode(),
-            ScalarKind.Text or ScalarKind.Json => Model.Bytes.Hash(new ReadOnlyMemory<byte>(array, Start, Length), 0),
-            ScalarKind.Guid => HashCode.Combine(low, high),
-            _ => HashCode.Combine((uint)low, (uint)(low >> 32)),
+            ScalarKind.Text or ScalarKind.Json => Model.Bytes.Hash(Bytes, 0),
+            ScalarKind.Integer or ScalarKind.Guid => HashOf(new(high, low), 0),
+            ScalarKind.Decimal => HashOfDecimal(),
+            ScalarKind.Double when IsUnordered || Double == 0 => 0,
+            _ => HashOf(low, 0),
         };
 
     /// <summary>Describes the value for people.</summary>
     public override string ToString() =>
         Kind == ScalarKind.Text ? $"\"{ScalarText.Format(this)}\"" : ScalarText.Format(this);
+
+    private static int HashOf(UInt128 bits, long more) =>
+        Model.Bytes.Hash(MemoryMarshal.AsBytes(new ReadOnlySpan<UInt128>(in bits)), more);
+
+    /// <summary>Drops the zeros at the end, because 1.0 equals 1.00.</summary>
+    private int HashOfDecimal()
+    {
+        Span<int> parts = stackalloc int[4];
+        decimal.GetBits(Decimal, parts);
+        UInt128 digits = new((uint)parts[2], ((ulong)(uint)parts[1] << 32) | (uint)parts[0]);
+        int scale = Decimal.Scale;
+        for (; scale > 0 && digits % 10 == 0; scale--)
+        {
+            digits /= 10;
+        }
+
+        return HashOf(digits, scale);
+    }
 
     private static Scalar OfBytes(ScalarKind kind, ReadOnlyMemory<byte> utf8)
     {
