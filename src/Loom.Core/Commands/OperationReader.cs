@@ -165,7 +165,7 @@ internal static class OperationReader
         {
             1 => ReadPut(ref reader),
             2 => ReadDelete(ref reader),
-            3 => new RangeOperation(ReadQuery(ref reader)),
+            3 => new RangeOperation(ReadQuery(ref reader, isAlone: nesting == OperationLimits.MaxNesting)),
             4 => new NestedOperation(ReadTransaction(ref reader, nesting, ref room)),
             5 => ReadConflict(ref reader),
             6 => ReadIndexOperation(ref reader),
@@ -176,9 +176,15 @@ internal static class OperationReader
         };
     }
 
-    private static RangeQuery ReadQuery(ref MessagePackReader reader)
+    private static RangeQuery ReadQuery(ref MessagePackReader reader, bool isAlone)
     {
         bool hasScan = reader.CreatePeekReader().ReadArrayHeader() == 12;
+        if (hasScan && !isAlone)
+        {
+            // The limit on the size of a step would not hold for a request with thousands of them.
+            throw new CommandFormatException("A step of a query must be no part of a transaction.");
+        }
+
         Expect(ref reader, hasScan ? 12 : 11, "range");
         int flags = ReadChoice(ref reader, 0, ((int)RangeSource.Shapes << 3) | 7, "flags");
         return new RangeQuery(ReadRange(ref reader))
@@ -201,7 +207,10 @@ internal static class OperationReader
 
     private static ScanRequest ReadScan(ref MessagePackReader reader) =>
         ScanRequest.Read(ReadBytes(ref reader).Span)
-        ?? throw new CommandFormatException("The step of a query cannot be read.", isUnknownVersion: false);
+        ?? throw new CommandFormatException(
+            "The step of a query cannot be read, or has more than about 15,000 terms. Use fewer conditions and shorter lists.",
+            isUnknownVersion: false
+        );
 
     private static ConflictOperation ReadConflict(ref MessagePackReader reader)
     {

@@ -21,6 +21,12 @@ internal sealed record ScanRequest(ScanRange[] Ranges, RowOrder Order)
     /// <summary>The max number of sort keys, of keys of a group, and of aggregates.</summary>
     public const int MaxColumns = 64;
 
+    /// <summary>
+    /// The max number of names, values and brackets in the JSON of a request. Two bytes can become an object of 160, so
+    /// they are counted before any is made. A list of 10,000 values is a tenth of it, and so are 2,000 terms.
+    /// </summary>
+    public const int MaxTokens = 100_000;
+
     /// <summary>The condition that a record must meet, or null.</summary>
     public Term? Filter { get; init; }
 
@@ -66,12 +72,12 @@ internal sealed record ScanRequest(ScanRange[] Ranges, RowOrder Order)
     /// <summary>A slow query of this map that a client has just run, for the member's log and dashboard. Mostly null.</summary>
     public SlowQuery? Report { get; init; }
 
-    /// <summary>Parses a request that any caller may have sent. It returns null if that is malformed.</summary>
+    /// <summary>Parses a request that any caller may have sent. It returns null if that is malformed or too large.</summary>
     public static ScanRequest? Read(ReadOnlySpan<byte> json)
     {
         try
         {
-            return JsonSerializer.Deserialize(json, ScanJson.Default.ScanRequest);
+            return HasTooManyTokens(json) ? null : JsonSerializer.Deserialize(json, ScanJson.Default.ScanRequest);
         }
         catch (Exception malformed) when (Evaluator.IsCausedByInput(malformed))
         {
@@ -102,6 +108,19 @@ internal sealed record ScanRequest(ScanRange[] Ranges, RowOrder Order)
         && FitsOrder(Before)
         && KnownTypes is null or { Tag: not null, Names.Length: <= MaxRanges }
         && Grouping?.IsComplete() != false;
+
+    private static bool HasTooManyTokens(ReadOnlySpan<byte> json)
+    {
+        // Each token has at least one byte, so a usual request need not be read twice.
+        Utf8JsonReader reader = new(json, new JsonReaderOptions { MaxDepth = ScanJson.Default.Options.MaxDepth });
+        int tokens = 0;
+        while (json.Length > MaxTokens && tokens <= MaxTokens && reader.Read())
+        {
+            tokens++;
+        }
+
+        return tokens > MaxTokens;
+    }
 
     /// <summary>A member that the JSON lacks is null, whatever its type says.</summary>
     private bool FitsOrder(RowPlace? place) =>
