@@ -32,6 +32,9 @@ internal sealed class RaftReplay(
     /// <summary>The term of the last applied entry.</summary>
     public long AppliedTerm => applier.AppliedTerm;
 
+    /// <summary>The terms of the applied entries, each with the process of its leader (rule H1).</summary>
+    public IReadOnlyList<LeaderTerm> Terms => applier.Lineage.Terms;
+
     /// <summary>
     /// The index up to which the member knew its log to be committed. More may be committed. All that its checkpoint
     /// holds counts as committed.

@@ -220,6 +220,9 @@ internal static class LoomRecovery
             LoomRecoveryObstacle.OpenVoters => throw Refused(
                 $"These members may hold more than {plan.Best!.Path}: {string.Join(", ", plan.Open)}. Examine their directories, too, or name them as lost (LoomRecoveryPlan.Of)."
             ),
+            LoomRecoveryObstacle.ForkedArchive => throw Refused(
+                $"{plan.Best!.Path} and the archive in {plan.ForkedArchive!.Place} each have writes that the other lacks. Restore that archive, or recover without it."
+            ),
             LoomRecoveryObstacle.OpenArchive => throw Refused(
                 $"The archive in {plan.OpenArchive!.Place} may hold more. {plan.OpenArchive.Problem}"
             ),
@@ -280,6 +283,8 @@ internal static class LoomRecovery
             Problem = found.Problem ?? ProblemOf(replay),
             LastTerm = replay.AppliedTerm,
             LastIndex = replay.AppliedIndex,
+            CommittedIndex = replay.CommittedIndex,
+            Terms = replay.Terms,
             Revision = machine.Revision,
             CommittedRevision = committed,
             Keys = machine.Index.LiveKeys,

@@ -23,4 +23,10 @@ internal enum LoomRecoveryObstacle
 
     /// <summary>An archive cannot be read to its end, and may hold newer writes (<see cref="LoomRecoveryPlan.OpenArchive"/>).</summary>
     OpenArchive,
+
+    /// <summary>
+    /// An archive and the best directory each have acknowledged writes that the other lacks, so the operator must choose
+    /// (<see cref="LoomRecoveryPlan.ForkedArchive"/>).
+    /// </summary>
+    ForkedArchive,
 }

@@ -33,6 +33,9 @@ internal sealed record LoomRecoveryPlan
     /// <summary>An archive that may hold more than could be read, or null. No cluster may start while there is one.</summary>
     public SurvivingArchive? OpenArchive { get; init; }
 
+    /// <summary>An archive that no log can join with <see cref="Best"/>, or null. No cluster may start while there is one.</summary>
+    public SurvivingArchive? ForkedArchive { get; init; }
+
     /// <summary>
     /// The data directories that hold more than the one chosen for the recovery, but were not chosen because they are
     /// damaged or out of date.
@@ -119,11 +122,14 @@ internal sealed record LoomRecoveryPlan
         LoomSurvivor[] usable = [.. ranked.Where(one => one.Problem is null), best];
         string[] notExamined = voters.MembersWithout(survivors);
         string[] open = [.. (accepts ? notExamined : voters.MembersWithout(usable)).Except(lost ?? [])];
-        SurvivingArchive? newer = Newest(archives.Where(one => accepts || one.Problem is null), best);
+        SurvivingArchive? forked = archives.FirstOrDefault(one => one.HasForkedFrom(best));
+        SurvivingArchive? newer = forked is null
+            ? Newest(archives.Where(one => accepts || one.Problem is null), best)
+            : null;
         SurvivingArchive? unread = archives.FirstOrDefault(one => IsOpen(one, archives, accepts));
 
         // Directories that lack an archived write are old copies, even if they would make a quorum.
-        bool hasQuorum = voters.HaveQuorum && !archives.Any(one => one.IsAheadOf(best));
+        bool hasQuorum = voters.HaveQuorum && forked is null && !archives.Any(one => one.IsAheadOf(best));
         long committed = ranked
             .Where(one => one == best || one.Problem is null)
             .Select(one => one.CommittedRevision)
@@ -136,16 +142,18 @@ internal sealed record LoomRecoveryPlan
             Archives = archives,
             NewerArchive = newer,
             OpenArchive = unread,
+            ForkedArchive = forked,
             PassedOver = [.. ranked.TakeWhile(one => one != best)],
             Missing = voters.VotersWithout(usable),
             NotExamined = notExamined,
             Open = open,
-            MayLose = voters.OthersCanCommit || newer is not null,
+            MayLose = voters.OthersCanCommit || newer is not null || forked is not null,
             HasQuorum = hasQuorum,
             CommittedRevision = newer?.Revision ?? committed,
             Obstacle =
                 hasQuorum && !accepts ? LoomRecoveryObstacle.QuorumLeft
                 : open.Length > 0 ? LoomRecoveryObstacle.OpenVoters
+                : forked is not null ? LoomRecoveryObstacle.ForkedArchive
                 : unread is not null ? LoomRecoveryObstacle.OpenArchive
                 : LoomRecoveryObstacle.None,
         };

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Backups;
 
 namespace Loom.Administration;
@@ -42,6 +43,12 @@ internal sealed record LoomSurvivor
 
     /// <summary>The index of the last log entry. As in an election, it decides between equal terms.</summary>
     public long LastIndex { get; init; }
+
+    /// <summary>The index up to which the member knew that the cluster had committed every entry.</summary>
+    public long CommittedIndex { get; init; }
+
+    /// <summary>The terms of the log, by which two logs with the same indexes are told apart, or null if not known.</summary>
+    public IReadOnlyList<LeaderTerm>? Terms { get; init; }
 
     /// <summary>
     /// When the log was last written, by the clock of its machine. Each start of the member also writes the log.

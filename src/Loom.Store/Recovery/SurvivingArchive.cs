@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization;
 using Loom.Raft;
+using Loom.Raft.Model;
+using Loom.Raft.Snapshots;
 using Loom.Store.Backups;
 
 namespace Loom.Administration;
@@ -25,6 +27,9 @@ internal sealed record SurvivingArchive
     /// <summary>The index of the last entry of that file.</summary>
     public long LastIndex { get; init; }
 
+    /// <inheritdoc cref="LoomSurvivor.Terms"/>
+    public IReadOnlyList<LeaderTerm>? Terms { get; init; }
+
     /// <summary>The revision up to which the archive has every write. Its last entries may have later ones.</summary>
     public long Revision { get; init; }
 
@@ -40,7 +45,7 @@ internal sealed record SurvivingArchive
 
     public bool HasState => LastFile is not null;
 
-    /// <summary>Finds out how far an archive reaches, from its listing and its last file. It replays nothing.</summary>
+    /// <summary>Finds out how far an archive reaches, from its listing and the files since its last base. It replays nothing.</summary>
     /// <param name="place">The archive, and the key file that decrypts it.</param>
     /// <param name="open">Returns the storage for a place, or throws an <see cref="IOException"/>.</param>
     /// <param name="cluster">The id of the lost cluster.</param>
@@ -87,6 +92,73 @@ internal sealed record SurvivingArchive
     public bool IsAheadOf(LoomSurvivor directory) =>
         HasState && (LastIndex > directory.LastIndex || LastTerm > directory.LastTerm);
 
+    /// <summary>
+    /// Returns whether the archive and a directory each have committed entries that the other lacks. That happens if a
+    /// cluster went on from old copies of its disks. It then uses the same indexes and terms again, but in other processes.
+    /// </summary>
+    public bool HasForkedFrom(LoomSurvivor directory)
+    {
+        if (Terms is not [var oldest, ..] || directory.Terms is not [var oldestThere, ..])
+        {
+            return false;
+        }
+
+        Lineage archived = new() { Index = LastIndex, Terms = Terms };
+        Lineage other = new() { Index = directory.LastIndex, Terms = directory.Terms };
+        if (archived.Position.Term < oldestThere.Term || other.Contains(archived.Position))
+        {
+            return false;
+        }
+
+        // Entries that were never committed may differ in any log. But no term has two leaders in one history.
+        bool hasOtherLeader = Terms.Any(own =>
+            directory.Terms.Any(one => one.Term == own.Term && one.Process != own.Process)
+        );
+        return hasOtherLeader
+            || (
+                other.PositionAt(directory.CommittedIndex) is { } committed
+                && committed.Term >= oldest.Term
+                && !archived.Contains(committed)
+            );
+    }
+
+    /// <summary>Returns the terms of a base and of the pieces up to a file, or null if one of them cannot be read.</summary>
+    private static async Task<IReadOnlyList<LeaderTerm>?> TryReadTermsAsync(
+        GuardedStorage storage,
+        ArchiveGeneration generation,
+        ArchiveFile last,
+        LoomBackupKeys? keys,
+        CancellationToken token
+    )
+    {
+        ArchiveFile start = generation.Bases[^1];
+        try
+        {
+            SnapshotManifest head = await BackupFile
+                .ReadStartAsync(storage.SourceOf(start.Name), keys, token)
+                .ConfigureAwait(false);
+            Lineage lineage = RaftRestoration.LineageOf(head);
+            foreach (
+                ArchiveFile piece in generation
+                    .PiecesAfter(start.Last)
+                    .Where(one => one.Last > start.Last && one.Last <= last.Last)
+            )
+            {
+                List<ArchiveBatch> batches = await PieceFile
+                    .ReadAsync(storage, piece, keys, token)
+                    .ConfigureAwait(false);
+                lineage = batches.Aggregate(lineage, (before, batch) => before.After(batch.Entries));
+            }
+
+            return lineage.Terms;
+        }
+        catch (RaftException)
+        {
+            // A replay would stop there, and report the file.
+            return null;
+        }
+    }
+
     private static async Task<SurvivingArchive> ReadEndAsync(
         SurvivingArchive found,
         ArchiveListing listing,
@@ -117,6 +189,7 @@ internal sealed record SurvivingArchive
                     LastFile = file.Name,
                     LastTerm = end.Position.Term,
                     LastIndex = file.Last,
+                    Terms = await TryReadTermsAsync(found.Storage!, usable, file, keys, token).ConfigureAwait(false),
                     Revision = Math.Max(start.Revision, file.Revision),
                     Until = file.Time,
                     Problem = isWhole

@@ -74,6 +74,31 @@ internal sealed class ArchiveRecoveryTests : BackupFolderTest
         Assert.That((await PlanAsync("a test")).Obstacle, Is.EqualTo(LoomRecoveryObstacle.OpenArchive));
     }
 
+    /// <summary>The old copy starts again, and takes fewer or more writes than the archive has had since.</summary>
+    [Test]
+    public async Task A_directory_and_an_archive_that_each_have_other_writes_stop_the_recovery(
+        [Values(1, 12)] int writes
+    )
+    {
+        await LoseAsync(laterWrites: 6);
+        await using (LoomStore rolledBack = await LoomStore.OpenAsync(Options("old")))
+        {
+            for (int i = 0; i < writes; i++)
+            {
+                await rolledBack.PutAsync($"since{i}", i);
+            }
+        }
+
+        LoomRecoveryPlan plan = await PlanAsync("a test");
+
+        Assert.That(plan.Obstacle, Is.EqualTo(LoomRecoveryObstacle.ForkedArchive));
+        Assert.That(plan.HasQuorum, Is.False);
+        await Assert.ThatAsync(
+            () => LoomRecovery.RecoverAsync(plan, Backup, Options("new")),
+            Throws.Exception.Message.Contains("that the other lacks")
+        );
+    }
+
     [Test]
     public async Task No_second_cluster_is_made_while_the_first_writes_its_archive()
     {

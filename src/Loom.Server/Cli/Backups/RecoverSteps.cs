@@ -50,6 +50,7 @@ internal sealed record RecoverSteps(
             LoomRecoveryObstacle.NoDirectory => $"Restore a backup (loom backup restore, with --replaces), or {Accept}",
             _ when Plan.HasQuorum => "Next, start these members",
             LoomRecoveryObstacle.OpenVoters => $"{Unseen}. Next, {Look}",
+            LoomRecoveryObstacle.ForkedArchive => $"{Forked}. Next, {Choose}",
             LoomRecoveryObstacle.OpenArchive => $"{Unread} Next, {ReachArchive}",
             _ when IsLocal => $"Next: loom recover {string.Join(' ', Paths)}{Given} --data-dir NEW",
             _ => $"Next, {There}",
@@ -64,6 +65,12 @@ internal sealed record RecoverSteps(
         Unknown.Length > 0
             ? $"nothing is known of {RecoverText.Join(Unknown, "")}, which may hold more"
             : $"the data of {RecoverText.Join(Damaged, "")} is not in order, and may hold more";
+
+    private string Forked =>
+        $"{Plan.Best!.Path} (up to revision {Plan.Best.Revision}) and the archive in {Plan.ForkedArchive!.Place} (up to revision {Plan.ForkedArchive.Revision}) each have writes that the other lacks, as after a start from an old copy of a disk";
+
+    private string Choose =>
+        $"choose one. To keep the directory's writes, add --without-archive. To keep the archive's, run loom backup restore {Platform.ShellWord.Of(Plan.ForkedArchive!.Place)} with --replaces {Plan.Best!.ClusterId:x}";
 
     private string Unread => $"the archive in {Plan.OpenArchive!.Place} may hold more. {Plan.OpenArchive.Problem}";
 
@@ -120,6 +127,7 @@ internal sealed record RecoverSteps(
                 "start them with their data directories; nothing is lost then"
             ),
             LoomRecoveryObstacle.OpenVoters => Refuse(Unseen, Look),
+            LoomRecoveryObstacle.ForkedArchive => Refuse(Forked, Choose),
             LoomRecoveryObstacle.OpenArchive => Refuse(Unread, ReachArchive),
             _ when !IsLocal => Refuse(
                 $"{Plan.NewerArchive?.Place ?? Plan.Best!.Path} on {Machine} holds most, and it is not on this machine",
