@@ -36,6 +36,7 @@ internal static class GoldenScripts
             .. GoldenRequests.Scripts,
             .. GoldenLimits.Scripts,
             .. GoldenImports.Scripts,
+            .. GoldenCombinations.Scripts,
             ("random-keys", RandomKeys),
             ("random-entries", RandomEntries),
             .. Enum.GetValues<CommandMix>().Select(Drawn),
