@@ -166,9 +166,8 @@ internal sealed class RaftReplay(
     /// <summary>
     /// Returns a snapshot of the state that the replay has reached. Dispose the result before the state machine closes.
     /// </summary>
-    /// <param name="describe">Turns the state machine's header into the one that the snapshot carries.</param>
     /// <exception cref="RaftException">CannotOpen: nothing is applied.</exception>
-    public RaftSnapshot Capture(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> describe)
+    public RaftSnapshot Capture()
     {
         IStateSnapshot state = applier.Capture()
             ?? throw RaftException.CannotOpen("The log holds no entry, so there is no state.");
@@ -179,7 +178,7 @@ internal sealed class RaftReplay(
             Math.Max(log?.State.HardState.Term ?? 0, AppliedTerm),
             state.At,
             Configurations.Last(at => at.Index <= state.At.Index),
-            describe(state.Header)
+            state.Header
         );
         return new RaftSnapshot(SnapshotManifestCodec.Encode(manifest), state);
     }

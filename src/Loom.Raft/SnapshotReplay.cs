@@ -44,8 +44,7 @@ internal sealed class SnapshotReplay
     }
 
     /// <summary>Returns a snapshot of the state that the replay has reached.</summary>
-    /// <param name="describe">Turns the state machine's header into the one that the snapshot carries.</param>
-    public RaftSnapshot Capture(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>? describe = null)
+    public RaftSnapshot Capture()
     {
         IStateSnapshot state = applier.Capture()!;
         SnapshotManifest manifest = start with
@@ -53,7 +52,7 @@ internal sealed class SnapshotReplay
             SourceTerm = state.At.Term,
             At = state.At,
             Configuration = configuration,
-            Header = describe?.Invoke(state.Header) ?? state.Header,
+            Header = state.Header,
         };
         return new RaftSnapshot(SnapshotManifestCodec.Encode(manifest), state);
     }

@@ -21,7 +21,7 @@ public static partial class LoomBackup
     /// </summary>
     /// <remarks>
     /// Restore every member from the same file, with the same revision bump, <see cref="LoomOptions.InitialCluster"/>
-    /// and cluster token. The new cluster's epoch is one higher than the backup's. Sessions and alarms of the old
+    /// and cluster token. The new cluster's epoch is higher than the backup's. Sessions and alarms of the old
     /// cluster are dropped, and leases continue with the time that they had left. The cluster's settings are those of
     /// the backup, unless the options of all voters agree on another value than the default.
     /// </remarks>
@@ -120,14 +120,17 @@ public static partial class LoomBackup
 
             RestoreProgress progress = options.Steps ?? new RestoreProgress(options.Progress);
             ArchiveTarget target = TargetOf(copy, options) with { Progress = progress };
-            ulong? replaces = options.ReplacesCluster ?? BackupSettings.ClusterId(copy.ReplacesCluster);
+            ulong[] named = options.ReplacesCluster is { } only ? [only] : BackupSettings.Replaced(copy);
+            ulong? replaces = named is [var owner, ..] ? owner : null;
+            ulong[] givenUp = [.. named.Skip(1)];
+            bool withErased = options.WithErased || copy.RestoreWithErased;
             await RequireAllowedAsync(source, target, replaces, copy, options, cancellationToken).ConfigureAwait(false);
 
             using BackupState state = await BackupState
                 .OpenAsync(source, target, BackupSettings.Keys(copy), cancellationToken)
                 .ConfigureAwait(false);
             InspectedBackup backup = state.Backup;
-            if (!options.WithErased && !copy.RestoreWithErased && !(source.IsArchive && target.IsNewest))
+            if (!withErased && !(source.IsArchive && target.IsNewest))
             {
                 await RequireNoLaterEraseAsync(source, backup, copy, progress, cancellationToken).ConfigureAwait(false);
             }
@@ -136,8 +139,9 @@ public static partial class LoomBackup
             ReplacedCluster? replaced = replaces is { } id
                 ? await ReplacedCluster.FindAsync(source, backup, id, copy, cancellationToken).ConfigureAwait(false)
                 : null;
+            replaced = replaced?.Including(givenUp, copy.ClusterToken);
             long bump = options.RevisionBump + Math.Max(0, (replaced?.Revision ?? 0) - backup.Report.Revision.Number);
-            StateHeader header = Raise(backup, bump);
+            StateHeader header = Raise(backup, bump, replaced?.Epoch ?? 0);
             string[] settings = SharedSetting.Kept(backup.Report.Configuration, list, copy);
             list = RaftRestoration.Check(copy.ToRaft(), settings);
             if (!options.DryRun)
@@ -148,12 +152,12 @@ public static partial class LoomBackup
                     copy.ToRaft(),
                     backup.Description,
                     Convert.FromHexString(backup.Report.Hash),
-                    variant: bump,
+                    variant: givenUp.Aggregate(bump, (all, id) => all ^ unchecked((long)id)),
                     settings,
                     isCopy: replaces is null,
                     replaced?.Lineage
                 );
-                WriteNotes(source, target, replaces, copy, options);
+                WriteNotes(source, target.IsNewest ? givenUp : named, copy, options);
                 progress.Begin("writing the data directory", backup.Report.SizeBytes, until: 1);
                 await MakeAsync(restoration, state, copy, header, progress.Advance, cancellationToken)
                     .ConfigureAwait(false);
@@ -165,6 +169,7 @@ public static partial class LoomBackup
                 Backup = backup.Report,
                 ReplacedCluster = replaces,
                 LeavesOutWrites = bump > options.RevisionBump,
+                MayHaveErasedValues = withErased,
                 DataDirectory = copy.DataDirectory,
                 MemberName = copy.Name,
                 Configuration = list,
@@ -187,20 +192,26 @@ public static partial class LoomBackup
 
     /// <summary>
     /// Returns the header of the state with which a cluster that is restored from <paramref name="backup"/> starts: no
-    /// alarms, the next epoch, and the revision raised by <paramref name="bump"/>.
+    /// alarms, a later epoch, and the revision raised by <paramref name="bump"/>.
     /// </summary>
-    private static StateHeader Raise(InspectedBackup backup, long bump)
+    /// <remarks>
+    /// Fencing tokens compare the epoch first, and the epoch of a lost cluster may be unknown. So the epoch is at least
+    /// the number of default bumps in the new revision. What keeps revisions from going back then does so for epochs.
+    /// </remarks>
+    private static StateHeader Raise(InspectedBackup backup, long bump, long replacedEpoch)
     {
-        MachineState state = backup.Header.State with
-        {
-            Alarms = AlarmTable.AfterRestore,
-            Epoch = backup.Header.State.Epoch + 1,
-        };
+        MachineState state = backup.Header.State;
         if (bump < 0 || bump > MaxRevision - state.Revision)
         {
             throw NodeErrors.BadBump(bump, state.Revision);
         }
 
+        long next = Math.Max(state.Epoch, replacedEpoch) + 1;
+        state = state with
+        {
+            Alarms = AlarmTable.AfterRestore,
+            Epoch = Math.Max(next, (state.Revision + bump) / DefaultRevisionBump),
+        };
         return bump == 0
             ? backup.Header with
             {
@@ -293,21 +304,12 @@ public static partial class LoomBackup
         }
     }
 
-    /// <summary>Notes in the new directory where else its values are, and whether later writes were left out on purpose.</summary>
-    private static void WriteNotes(
-        BackupSource source,
-        ArchiveTarget target,
-        ulong? replaces,
-        LoomOptions member,
-        LoomRestoreOptions options
-    )
+    /// <summary>Notes in the new directory where else its values are, and whose later writes were left out on purpose.</summary>
+    private static void WriteNotes(BackupSource source, ulong[] givenUp, LoomOptions member, LoomRestoreOptions options)
     {
         BackupNotes notes = new(member.DataDirectory);
         notes.WriteCopies(source.Storage.IsFolder ? [source.Path, .. options.OtherCopies] : options.OtherCopies);
-        if (replaces is { } id && !target.IsNewest)
-        {
-            notes.WriteGivenUp(id);
-        }
+        notes.WriteGivenUp(givenUp);
     }
 
     private static async Task MakeAsync(

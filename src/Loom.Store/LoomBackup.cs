@@ -152,7 +152,9 @@ public static partial class LoomBackup
     )
     {
         ArgumentNullException.ThrowIfNull(storage);
-        return await BackupListing.OfAsync(new GuardedStorage(storage), keys, cancellationToken).ConfigureAwait(false);
+        return await BackupListing
+            .OfAsync(new GuardedStorage(storage), keys, cancellationToken, readsAllFiles: true)
+            .ConfigureAwait(false);
     }
 
     /// <summary>

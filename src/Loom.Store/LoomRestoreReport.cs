@@ -33,7 +33,7 @@ public sealed record LoomRestoreReport
     /// <summary>The revision up to which the new cluster's history is compacted, or -1 if it is not.</summary>
     public required Revision CompactRevision { get; init; }
 
-    /// <summary>The epoch of the new cluster, which is one higher than the backup's.</summary>
+    /// <summary>The epoch of the new cluster, which is higher than the backup's.</summary>
     public required long Epoch { get; init; }
 
     /// <summary>
@@ -57,6 +57,9 @@ public sealed record LoomRestoreReport
     /// <summary>Whether the archive of the replaced cluster has later writes than the restored state.</summary>
     internal bool LeavesOutWrites { get; init; }
 
+    /// <summary>Whether the operator has allowed a state from before an erase.</summary>
+    internal bool MayHaveErasedValues { get; init; }
+
     internal string SettingsText => string.Join(", ", Settings.Select(one => $"{one.Name} '{one.Value}'"));
 
     /// <summary>Returns a warning for each way in which the new cluster may surprise the operator.</summary>
@@ -79,6 +82,11 @@ public sealed record LoomRestoreReport
         if (LeavesOutWrites)
         {
             yield return "the archive has later writes, which the new cluster lacks, and NextIdAsync will return their ids again. If you want them, restore again without a time (--at, --restore-at, LoomOptions.RestoreAt)";
+        }
+
+        if (MayHaveErasedValues)
+        {
+            yield return "erased values may be back. Delete them again, and then run: loom erase";
         }
 
         if (Backup.KeyCount == 0)

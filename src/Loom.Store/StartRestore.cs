@@ -95,7 +95,7 @@ internal static class StartRestore
             }
 
             if (
-                BackupSettings.ClusterId(options.ReplacesCluster) is { } id
+                BackupSettings.Replaced(options) is [var id, ..]
                 && await ReplacedCluster
                     .ObstacleAsync(LoomBackup.LocateState(storage, name), id, options, cancellationToken)
                     .ConfigureAwait(false)

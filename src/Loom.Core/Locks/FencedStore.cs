@@ -214,7 +214,7 @@ public sealed class FencedStore : ILoomKeys
     }
 
     /// <summary>
-    /// Throws if the epoch of the fencing token, which counts the restores of the cluster, is not that of the store.
+    /// Throws if the epoch of the fencing token, which grows with each restore of the cluster, is not that of the store.
     /// Otherwise it returns the store's history of revisions. A read barrier comes first, because a member without data
     /// does not know its epoch yet.
     /// </summary>

@@ -9,10 +9,10 @@ namespace Loom;
 /// smaller token than it has seen.
 /// </summary>
 /// <remarks>
-/// The epoch counts the restores that a state has been through. Suppose that two clusters are restored from
-/// <em>one</em> backup, one after the other. They have the same epoch, and the second one's revisions start where the
-/// first one's did. To keep tokens growing, restore the second with a <c>--bump-revision</c> (<c>LoomBackup</c>) that
-/// is larger by more than the first cluster has written.
+/// The epoch grows with each restore. Tokens go on growing if the restore raises the revision above all that were used,
+/// which it does by itself only for the clusters in its archive. Suppose that two clusters are restored from
+/// <em>one</em> single backup, one after the other. They have the same epoch, and start at the same revision. So restore
+/// the second with a <c>--bump-revision</c> (<c>LoomBackup</c>) that is larger by 1,000,000,000.
 /// </remarks>
 public sealed record FencingToken : IComparable<FencingToken>
 {
@@ -24,7 +24,7 @@ public sealed record FencingToken : IComparable<FencingToken>
         Key = key;
     }
 
-    /// <summary>The number of restores that the cluster has been through (<see cref="StoreInfo.Epoch"/>).</summary>
+    /// <summary>A number that grows with each restore of the cluster (<see cref="StoreInfo.Epoch"/>).</summary>
     public long Epoch { get; init; }
 
     /// <summary>The revision at which the holder's key was created.</summary>

@@ -6,7 +6,7 @@ public sealed record StoreInfo
     /// <summary>The newest revision that the store has applied. Other members may be ahead.</summary>
     public required Revision Revision { get; init; }
 
-    /// <summary>How often the cluster was restored from a backup. Revisions of two epochs cannot be compared.</summary>
+    /// <summary>A number that grows with each restore of the cluster. Revisions of two epochs cannot be compared.</summary>
     public long Epoch { get; init; }
 
     /// <summary>

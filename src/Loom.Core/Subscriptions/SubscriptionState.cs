@@ -33,7 +33,7 @@ internal sealed record SubscriptionProgress(long Revision, string? Position)
 /// A batch is written here as <see cref="Offered"/> before the target gets it. So whatever crashes, the target has the
 /// position of <see cref="Done"/> or of <see cref="Offered"/>. Any other position shows that one side has lost writes.
 /// </remarks>
-/// <param name="Epoch">How often the cluster had been restored when the last copy began.</param>
+/// <param name="Epoch">The cluster's epoch when the last copy began.</param>
 /// <param name="Done">The progress after the last batch that the target has confirmed.</param>
 /// <param name="CopiedAt">When the last copy began.</param>
 internal sealed record SubscriptionState(long Epoch, SubscriptionProgress Done, DateTimeOffset CopiedAt)

@@ -7,14 +7,18 @@ namespace Loom.Store.Backups;
 /// <summary>Lists and describes what can be restored from a storage.</summary>
 internal static class BackupListing
 {
+    private const int ReadsAtOnce = 8;
+
     /// <summary>
     /// Returns the single backups, oldest first, and then the periods of the archive. The keys are needed only to describe
-    /// encrypted single backups.
+    /// encrypted single backups. A period names its keys only with <paramref name="readsAllFiles"/>, because that costs a
+    /// request for each file.
     /// </summary>
     public static async Task<List<LoomBackupFile>> OfAsync(
         GuardedStorage storage,
         LoomBackupKeys? keys,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        bool readsAllFiles = false
     )
     {
         List<LoomBackupFile> backups = [];
@@ -36,29 +40,59 @@ internal static class BackupListing
         {
             foreach ((ArchiveFile from, ArchiveFile until) in generation.Periods())
             {
-                (_, string? keyId) = await BackupFile
-                    .IdentifyAsync(storage, from.Name, cancellationToken)
-                    .ConfigureAwait(false);
-                long bytes = generation
-                    .Files.Where(file => file.Last >= from.Last && file.Last <= until.Last)
-                    .Sum(file => file.Bytes);
+                ArchiveFile[] own =
+                [
+                    .. generation.Files.Where(file => file.Last >= from.Last && file.Last <= until.Last),
+                ];
+                string[] keyIds = readsAllFiles
+                    ? await KeyIdsAsync(storage, own, cancellationToken).ConfigureAwait(false)
+                    : [];
                 backups.Add(
                     new LoomBackupFile
                     {
                         Path = storage.Location,
                         Name = "",
-                        SizeBytes = bytes,
+                        SizeBytes = own.Sum(file => file.Bytes),
                         RestorableFrom = from.Time,
                         Time = until.Date > from.Date ? until.Time : from.Time,
                         ClusterId = from.Cluster,
                         Revision = new Revision(until.Revision),
-                        EncryptionKeyId = keyId,
+                        EncryptionKeyIds = keyIds,
                     }
                 );
             }
         }
 
         return backups;
+    }
+
+    /// <summary>Returns the keys of these files, oldest first. Any file may have a key that no other has.</summary>
+    private static async Task<string[]> KeyIdsAsync(
+        GuardedStorage storage,
+        ArchiveFile[] files,
+        CancellationToken token
+    )
+    {
+        List<string?> ids = [];
+        foreach (ArchiveFile[] some in files.OrderBy(file => (file.Last, file.Date)).Chunk(ReadsAtOnce))
+        {
+            ids.AddRange(await Task.WhenAll(some.Select(ReadAsync)).ConfigureAwait(false));
+        }
+
+        return [.. ids.OfType<string>().Distinct()];
+
+        async Task<string?> ReadAsync(ArchiveFile file)
+        {
+            try
+            {
+                return (await BackupFile.IdentifyAsync(storage, file.Name, token).ConfigureAwait(false)).KeyId;
+            }
+            catch (FileNotFoundException)
+            {
+                // It has expired, or was merged into a piece with the newest key.
+                return null;
+            }
+        }
     }
 
     /// <summary>Describes one file, or returns null if it is not a backup.</summary>
@@ -81,7 +115,7 @@ internal static class BackupListing
                 return null;
             }
 
-            LoomBackupFile backup = Listed(storage, file) with { EncryptionKeyId = keyId };
+            LoomBackupFile backup = Listed(storage, file) with { EncryptionKeyIds = keyId is null ? [] : [keyId] };
             return await WithStartAsync(
                     backup,
                     storage.SourceOf(file.Name),

@@ -36,10 +36,10 @@ internal sealed class BackupNotes(string dataDirectory)
 
     public void WriteCopies(IEnumerable<string> paths) => Write(CopiesName, paths.Select(Path.GetFullPath));
 
-    /// <summary>Returns whether this directory was restored to an earlier time of that cluster on purpose.</summary>
+    /// <summary>Returns whether this directory was restored without the last writes of that cluster on purpose.</summary>
     public bool HasGivenUp(ulong cluster) => Read(GivenUpName).Contains($"{cluster:x}");
 
-    public void WriteGivenUp(ulong cluster) => Write(GivenUpName, [$"{cluster:x}"]);
+    public void WriteGivenUp(IEnumerable<ulong> clusters) => Write(GivenUpName, clusters.Select(id => $"{id:x}"));
 
     private string[] Read(string name) =>
         SmallFile.Read(PosixFileSystem.ReadOnly, Path.Combine(folder, name), MaxBytes) is { } bytes

@@ -33,7 +33,7 @@ internal static class BackupSettings
     /// <summary>Returns a sentence for each option of a restore whose text cannot be read.</summary>
     public static IEnumerable<string> RestoreErrors(LoomOptions options)
     {
-        if (options.ReplacesCluster.Length > 0 && ClusterId(options.ReplacesCluster) is null)
+        if (options.ReplacesCluster.Length > 0 && options.ReplacesCluster.Split(',').Any(id => ClusterId(id) is null))
         {
             yield return $"LoomOptions.ReplacesCluster (--replaces) is '{options.ReplacesCluster}': use the id of a cluster, as loom backup list shows it.";
         }
@@ -43,6 +43,10 @@ internal static class BackupSettings
             yield return $"LoomOptions.RestoreAt (--restore-at) is '{options.RestoreAt}': use a date with a time and a zone, such as 2030-01-04T14:05:00Z.";
         }
     }
+
+    /// <summary>Returns the ids in <see cref="LoomOptions.ReplacesCluster"/>, of which the first owns the archive.</summary>
+    public static ulong[] Replaced(LoomOptions options) =>
+        [.. options.ReplacesCluster.Split(',').Select(ClusterId).OfType<ulong>().Distinct()];
 
     /// <summary>Parses a cluster id in hexadecimal. Returns null if the text is not one.</summary>
     public static ulong? ClusterId(string text) =>

@@ -41,8 +41,8 @@ public sealed record LoomBackupFile
     public long? KeyCount { get; init; }
 
     /// <summary>
-    /// The id of the key that encrypts the backup (one of <see cref="LoomBackupKeys.Ids"/>), or null if the file names
-    /// no key.
+    /// The ids of the keys that the backup needs (see <see cref="LoomBackupKeys.Ids"/>), or none if it is not encrypted.
+    /// A single backup has one key. A period of an archive has those of all its files.
     /// </summary>
-    public string? EncryptionKeyId { get; init; }
+    public IReadOnlyList<string> EncryptionKeyIds { get; init; } = [];
 }

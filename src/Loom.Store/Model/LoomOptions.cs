@@ -368,6 +368,10 @@ public sealed class LoomOptions
     /// observers, its clients and its archive, and stops its members. Nothing is restored while that cluster still writes
     /// its archive, or once another has continued it. Default "": the restored cluster is a copy.
     /// </summary>
+    /// <remarks>
+    /// Further ids may follow, after commas. They name clusters that went on without that archive. Their members are
+    /// stopped too, and their writes are given up.
+    /// </remarks>
     public string ReplacesCluster { get; set; } = "";
 
     /// <summary>

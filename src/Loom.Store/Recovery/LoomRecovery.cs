@@ -71,9 +71,8 @@ internal static class LoomRecovery
     /// (<see cref="LoomBackup.RestoreAsync(string, LoomOptions, LoomRestoreOptions, CancellationToken)"/>).
     /// </summary>
     /// <remarks>
-    /// The new cluster has a later epoch, which also differs from that of a cluster recovered from another member's
-    /// directory. If the process is killed at any moment, call this method again. It then reuses a complete backup, and
-    /// creates the new directory again.
+    /// If the process is killed at any moment, call this method again. It then reuses a complete backup, and creates
+    /// the new directory again.
     /// </remarks>
     /// <param name="plan">The plan made from all surviving directories. What it has chosen must be on this machine, and
     /// unchanged since it was examined. That is not changed, and its damaged parts are left out.</param>
@@ -142,7 +141,10 @@ internal static class LoomRecovery
             // The archive was compared already, or the operator has said to go on without it.
             WithErased = true,
         };
-        return await LoomBackup.RestoreAsync(backup, options, restore, cancellationToken).ConfigureAwait(false);
+        LoomRestoreReport made = await LoomBackup
+            .RestoreAsync(backup, options, restore, cancellationToken)
+            .ConfigureAwait(false);
+        return made with { MayHaveErasedValues = false };
     }
 
     private static async Task SaveDirectoryAsync(LoomSurvivor best, RecoveryBackup file, CancellationToken token)
@@ -154,7 +156,7 @@ internal static class LoomRecovery
         RequireSame(best, replay);
         if (!await file.PrepareAsync(best.LastTerm, best.LastIndex, best.Member, token).ConfigureAwait(false))
         {
-            await file.SaveAsync(replay.Capture(file.WithOwnEpoch), token).ConfigureAwait(false);
+            await file.SaveAsync(replay.Capture(), token).ConfigureAwait(false);
         }
     }
 
@@ -182,7 +184,7 @@ internal static class LoomRecovery
         using ArchiveReader reader = await ArchiveReader
             .OpenAsync(storage.SourceOf(""), target, BackupSettings.Keys(options), token)
             .ConfigureAwait(false);
-        await file.SaveAsync(reader.Capture(file.WithOwnEpoch), token).ConfigureAwait(false);
+        await file.SaveAsync(reader.Capture(), token).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -289,6 +291,7 @@ internal static class LoomRecovery
             CommittedRevision = committed,
             Keys = machine.Index.LiveKeys,
             Epoch = machine.Current.Epoch,
+            EraseRevision = machine.Current.EraseRevision,
         };
     }
 

@@ -67,6 +67,9 @@ internal sealed record LoomSurvivor
     /// <summary>The epoch of the state (<see cref="LoomStatus.Epoch"/>).</summary>
     public long Epoch { get; init; }
 
+    /// <summary>The revision of the last erase, or 0 if there was none.</summary>
+    public long EraseRevision { get; init; }
+
     /// <summary>
     /// What this data directory has recorded about the starts of the cluster's members, or null if that is not known. A
     /// comparison with it reveals that another directory is an old copy.

@@ -1,7 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Backups;
 using Loom.Store.Model;
-using Loom.Store.State;
 
 namespace Loom.Administration;
 
@@ -52,17 +51,5 @@ internal sealed class RecoveryBackup(string path, LoomOptions options, LoomSurvi
                 .SaveAsync(content, path, new LoomBackupSaveOptions { EncryptionKeys = keys }, token)
                 .ConfigureAwait(false);
         }
-    }
-
-    /// <summary>
-    /// Returns the encoded header of a recovered state with its epoch, which grows with each restore, raised by the
-    /// member's position in the configuration. So two clusters that are recovered from two directories by mistake get
-    /// different epochs. The epoch is stored in the backup, so that all members restored from it agree.
-    /// </summary>
-    public ReadOnlyMemory<byte> WithOwnEpoch(ReadOnlyMemory<byte> encoded)
-    {
-        StateHeader header = StateHeader.Decode(encoded.Span);
-        int place = best.Configuration!.Members.TakeWhile(member => member.Id != best.Member).Count();
-        return (header with { State = header.State with { Epoch = header.State.Epoch + place } }).Encode();
     }
 }

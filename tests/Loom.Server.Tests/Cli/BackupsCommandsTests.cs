@@ -62,7 +62,7 @@ internal sealed class BackupsCommandsTests
         Assert.That(
             list.RootElement.GetProperty("backups")
                 .EnumerateArray()
-                .Select(file => file.GetProperty("key_id").GetString()),
+                .Select(file => file.GetProperty("key_ids").EnumerateArray().Single().GetString()),
             Is.EqualTo(new[] { id })
         );
 
@@ -141,7 +141,7 @@ internal sealed class BackupsCommandsTests
 
         await CommandRun.OfAsync(variables, "backup", "save", Backup);
 
-        Assert.That((await LoomBackup.ListAsync(root)).Single().EncryptionKeyId, Is.EqualTo(id));
+        Assert.That((await LoomBackup.ListAsync(root)).Single().EncryptionKeyIds.Single(), Is.EqualTo(id));
         Assert.That((await CommandRun.OfAsync(variables, "backup", "test", Backup)).Code, Is.Zero);
     }
 
@@ -184,7 +184,7 @@ internal sealed class BackupsCommandsTests
 
         Assert.That(output, Does.Contain($"backup\t{input}, revision 2").And.Not.Contain("not noticed"));
         Assert.That(
-            (await LoomBackup.ListAsync(root)).Single().EncryptionKeyId,
+            (await LoomBackup.ListAsync(root)).Single().EncryptionKeyIds.SingleOrDefault(),
             key.Length > 0 ? Is.Not.Null : Is.Null
         );
         Assert.That(Directory.GetFileSystemEntries(Path.Combine(root, "tmp"), "loom-*"), Is.Empty);

@@ -127,7 +127,9 @@ internal sealed partial class RecoverCommandTests
         Assert.That(moved.Error, Does.Contain($"would be made from {archive}-moved"));
         Directory.Move(archive + "-moved", archive);
 
-        await RunAsync(steps.Dequeue(), named);
+        string[] lines = (await RunAsync(steps.Dequeue(), named)).Output.Split('\n');
+        Assert.That(lines, Has.One.StartsWith($"directory\t{cluster["south1"].DataDirectory} "));
+        Assert.That(lines, Has.None.StartsWith("not seen"));
         cluster["south1"].DataDirectory = made;
         cluster.Start("south1", flags);
         await cluster.WaitUntilReadyAsync();
@@ -144,6 +146,119 @@ internal sealed partial class RecoverCommandTests
             string piece = $"*-r{puts.Max(put => put.Header.Revision)}-*.log";
             bool Has(string pattern) => Directory.Exists(archive) && Directory.GetFiles(archive, pattern).Length > 0;
             await Wait.UntilAsync(() => Has("*.base") && Has(piece), cluster.Outputs);
+        }
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task With_a_backup_folder_for_each_member_the_output_leads_to_those_of_the_lost_members()
+    {
+        using ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], root);
+        foreach (string name in cluster.Names)
+        {
+            cluster.Start(name, "--backup-dir", FolderOf(name));
+        }
+
+        await cluster.WaitUntilReadyAsync();
+        await PutArchivedAsync(cluster, "south1", "early", FolderOf("south1"));
+        await cluster["south1"].TerminateAsync();
+        await PutArchivedAsync(cluster, "east1", "late", FolderOf("east1"));
+        cluster.KillAll();
+
+        string[] recover = ["recover", cluster["south1"].DataDirectory, "--lost=east1,west1"];
+        Assert.That(
+            (await CommandRun.OfAsync(recover)).Output,
+            Does.Match("may be lost\t.*check each with --archive PLACE")
+        );
+        Assert.That(
+            (await CommandRun.OfAsync([.. recover, "--archive", FolderOf("east1")])).Output,
+            Does.Contain($"best\tthe archive in {FolderOf("east1")}").And.Contain("every write up to revision 3")
+        );
+
+        string FolderOf(string name) => Path.Combine(root, name + "-archive");
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_restore_that_a_recovered_member_advises_stops_that_member()
+    {
+        using ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], root);
+        string archive = Path.Combine(root, "archive");
+        string made = Path.Combine(root, "new");
+        await cluster.StartAsync("--backup-dir", archive);
+        await PutArchivedAsync(cluster, "south1", "early", archive);
+        await cluster["south1"].TerminateAsync();
+        await PutArchivedAsync(cluster, "east1", "late", archive);
+        cluster.KillAll();
+        await RunAsync(
+            $"loom recover {cluster["south1"].DataDirectory} --lost east1,west1 --without-archive --data-dir {made}"
+        );
+        cluster["south1"].DataDirectory = made;
+        cluster.Start("south1", "--backup-dir", archive);
+        await cluster["south1"].WaitUntilSaysAsync("To give them up");
+        string[] advised = ["--backup-dir", archive, .. RestoreFlags(cluster["south1"].Error)];
+        cluster.KillAll();
+
+        foreach (string name in cluster.Names)
+        {
+            cluster[name].DataDirectory = Path.Combine(root, name + "-restored");
+        }
+
+        await cluster.StartAsync(advised);
+        Assert.That((await new KV.KVClient(cluster["east1"].Channel).RangeAsync(All())).Count, Is.EqualTo(2));
+        cluster["south1"].Kill();
+        cluster["south1"].DataDirectory = made;
+        cluster.Start("south1");
+        await Wait.UntilAsync(() => File.Exists(Path.Combine(made, "replaced")), cluster.Outputs);
+    }
+
+    /// <summary>The only member goes on from an old copy of its disk.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_directory_that_has_forked_from_the_archive_is_named_and_both_choices_work()
+    {
+        using ProcessCluster cluster = new(["south1@south"], root);
+        string archive = Path.Combine(root, "archive");
+        string copy = Path.Combine(root, "copy");
+        await cluster.StartAsync("--backup-dir", archive);
+        await PutArchivedAsync(cluster, "south1", "both", archive);
+        Interop.Run("cp", ["-a", cluster["south1"].DataDirectory, copy]);
+        await PutArchivedAsync(cluster, "south1", "archived", archive);
+        cluster.KillAll();
+        cluster["south1"].DataDirectory = copy;
+        await cluster.StartAsync("--backup-dir", archive);
+        await new KV.KVClient(cluster["south1"].Channel).PutAsync(Put("since"));
+        await cluster["south1"].TerminateAsync();
+
+        string report = Path.Combine(root, "south1.json");
+        await File.WriteAllTextAsync(report, (await CommandRun.OfAsync("recover", copy, "-o", "json")).Output);
+        Assert.That(
+            (await CommandRun.OfAsync("recover", report)).Output,
+            Does.Match("best\tnone: .* that the other lacks")
+        );
+        string[] recover = ["recover", copy, report, "--data-dir", Path.Combine(root, "new")];
+        CommandRun refused = await CommandRun.OfAsync(recover);
+        Assert.That(refused.Error, Does.Contain("add --without-archive"));
+
+        Assert.That(
+            (await CommandRun.OfAsync([.. recover, "--without-archive"])).Error,
+            Does.Contain("hint: start them")
+        );
+        await cluster.StartAsync("--backup-dir", archive);
+        Assert.That(await KeysAsync(), Is.EqualTo(["both", "since"]));
+        cluster.KillAll();
+
+        cluster["south1"].DataDirectory = Path.Combine(root, "restored");
+        await cluster.StartAsync(["--backup-dir", archive, .. RestoreFlags(refused.Error)]);
+        Assert.That(await KeysAsync(), Is.EqualTo(["archived", "both"]));
+        await cluster["south1"].WaitUntilSaysAsync("is written and verified");
+
+        async Task<string[]> KeysAsync()
+        {
+            RangeRequest all = All();
+            all.CountOnly = false;
+            RangeResponse found = await new KV.KVClient(cluster["south1"].Channel).RangeAsync(all);
+            return [.. found.Kvs.Select(one => one.Key.ToStringUtf8())];
         }
     }
 
@@ -287,7 +402,7 @@ internal sealed partial class RecoverCommandTests
                 .And.Contain("loom recover DIR -o json > FILE")
                 .And.Contain("--lost east1,west1")
         );
-        Assert.That(refused.Output, Does.Contain("not seen\teast1 and west1").And.Contain("may be lost\t"));
+        Assert.That(refused.Output, Does.Contain("not seen\twest1:").And.Contain("may be lost\t"));
 
         HashSet<long> epochs = [];
         HashSet<string> backups = [];
@@ -311,7 +426,7 @@ internal sealed partial class RecoverCommandTests
             backups.Add(report.RootElement.GetProperty("hash").GetString()!);
         }
 
-        Assert.That((epochs.Count, backups.Count), Is.EqualTo((2, 2)), "the cluster's id is a hash of the backup's");
+        Assert.That((epochs.Count, backups.Count), Is.EqualTo((1, 2)), "the cluster's id is a hash of the backup's");
     }
 
     /// <summary>Killed when this appears: a part of the backup, the whole of it, and each part of the directory.</summary>
@@ -365,6 +480,20 @@ internal sealed partial class RecoverCommandTests
                 .And.Contain("no report")
                 .And.Match("\nhint: .*loom recover DIR -o json > FILE")
         );
+    }
+
+    /// <summary>Returns the flags for a restore that this advice names.</summary>
+    private static IEnumerable<string> RestoreFlags(string advice) =>
+        Regex
+            .Matches(advice, @"(--restore-from|--replaces|--restore-bump-revision) (\S*\w)")
+            .Select(flag => $"{flag.Groups[1]}={flag.Groups[2]}")
+            .Distinct();
+
+    private static async Task PutArchivedAsync(ProcessCluster cluster, string member, string key, string archive)
+    {
+        PutResponse put = await new KV.KVClient(cluster[member].Channel).PutAsync(Put(key));
+        bool Has(string pattern) => Directory.Exists(archive) && Directory.GetFiles(archive, pattern).Length > 0;
+        await Wait.UntilAsync(() => Has("*.base") && Has($"*-r{put.Header.Revision}-*.log"), cluster.Outputs);
     }
 
     /// <summary>Three voters that have formed a cluster, and do not run any more.</summary>
@@ -435,7 +564,7 @@ internal sealed partial class RecoverCommandTests
         PutResponse put = await new KV.KVClient(cluster[name].Channel).PutAsync(Put("since"));
         Assert.That(put.Header.Revision, Is.EqualTo(all.Header.Revision + 1));
         CommandRun status = await CommandRun.OfAsync("status", "--endpoints", cluster[name].Endpoint, "-o", "json");
-        Assert.That(status.Output, Does.Match("\"epoch\":[1-4]\\b"), "by the place of the member");
+        Assert.That(status.Output, Does.Match("\"epoch\":1\\b"));
     }
 
     /// <summary>Two new members: all three are restored from one backup.</summary>

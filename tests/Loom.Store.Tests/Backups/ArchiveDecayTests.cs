@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Loom.Store.Backups;
 using Loom.Store.Model;
 using Loom.TestSupport;
@@ -42,6 +43,45 @@ internal sealed class ArchiveDecayTests : BackupFolderTest
         mended.SetResult();
         await Wait.UntilAsync(() => store.Replica.Archive!.Problem is null);
         Assert.That((await LoomBackup.TestRestoreAsync(storage, "", Keys)).EncryptionKeyId, Is.EqualTo(Keys.Ids[1]));
+    }
+
+    [Test]
+    public async Task A_merge_that_finds_no_room_is_reported_and_small_pieces_are_still_merged()
+    {
+        const int Large = 100_000;
+        await using LoomStore store = await OpenAsync(Fast with { UpkeepRounds = 4 });
+        storage.Write = async (name, content) =>
+        {
+            using MemoryStream bytes = new();
+            await content.CopyToAsync(bytes);
+            await (
+                bytes.Length > 1.5 * Large
+                    ? throw new IOException("No room.")
+                    : storage.StoreAsync(name, bytes.ToArray())
+            );
+        };
+        for (int i = 0; i < 3; i++)
+        {
+            await store.PutAsync("large"u8.ToArray(), RandomNumberGenerator.GetBytes(Large));
+            await BackedUpAsync(store);
+        }
+
+        await WriteUntilAsync(store, _ => store.Replica.Archive!.Problem is not null);
+        await UntilMergedAsync(store);
+        Assert.That(store.Replica.Archive!.Problem, Does.Contain("Merging small pieces fails").And.Contain("No room."));
+    }
+
+    [Test]
+    public async Task The_listing_names_each_key_that_the_archive_needs()
+    {
+        await using LoomStore store = await OpenAsync(Fast with { UpkeepRounds = int.MaxValue });
+        for (int bases = 2; bases <= 3; bases++)
+        {
+            LoomBackupKeys.Rotate(KeyFile);
+            await WriteUntilAsync(store, files => files.Count(file => file.IsBase) >= bases);
+        }
+
+        Assert.That((await LoomBackup.ListAsync(storage)).Single().EncryptionKeyIds, Is.EquivalentTo(Keys.Ids));
     }
 
     [Test]

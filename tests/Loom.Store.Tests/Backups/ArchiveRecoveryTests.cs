@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Loom.Raft.Model;
 using Loom.Store.Backups;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -131,11 +132,13 @@ internal sealed class ArchiveRecoveryTests : BackupFolderTest
         string[] before = Names();
         string advice;
         Revision seen;
+        LoomStatus interim;
         await using (LoomStore store = await LoomStore.OpenAsync(options))
         {
             seen = await store.PutAsync("since", 1);
             await Wait.UntilAsync(() => store.Replica.Archive!.IsAhead);
-            advice = store.Status.Warnings.Single();
+            interim = store.Status;
+            advice = interim.Warnings.Single();
         }
 
         Assert.That(Names(), Is.EqualTo(before));
@@ -156,6 +159,52 @@ internal sealed class ArchiveRecoveryTests : BackupFolderTest
         await BackedUpAsync(chosen);
         Assert.That(chosen.Get("later0"u8.ToArray()) is null, Is.EqualTo(givesUp));
         Assert.That(chosen.Status.Revision.Number, Is.GreaterThanOrEqualTo(seen.Number));
+        Assert.That(chosen.Status.Epoch, Is.EqualTo(interim.Epoch + (givesUp ? 0 : 1)));
+        Assert.That(advice, Does.Not.Contain("erase"));
+    }
+
+    /// <summary>The recovered cluster has archived in another folder, as members with local folders do, and has erased.</summary>
+    [Test]
+    public async Task The_advised_restore_replaces_the_recovered_cluster_too_and_names_its_erase()
+    {
+        await LoseAsync(laterWrites: 1);
+        LoomOptions options = Options("new");
+        await LoomRecovery.RecoverAsync(
+            LoomRecoveryPlan.Of([LoomRecovery.Examine(Old)], [], "a test"),
+            Backup,
+            options
+        );
+        options.BackupDirectory = Path.Combine(Root, "local");
+        await using (LoomStore store = await LoomStore.OpenAsync(options))
+        {
+            await store.DeleteAsync("secret");
+            await store.Maintenance.EraseAsync();
+            await BackedUpAsync(store);
+        }
+
+        string advice;
+        EarlierCluster recovered;
+        await using (LoomStore store = await LoomStore.OpenAsync(Options("new")))
+        {
+            await Wait.UntilAsync(() => store.Replica.Archive!.IsAhead);
+            advice = store.Status.Warnings.Single();
+            recovered = new(store.Status.Raft.ClusterId, store.Replica.Lineage!.TokenProof);
+        }
+
+        string Advised(string flag) => Regex.Match(advice, $@"{flag} (\S*\w)").Groups[1].Value;
+        options.DataDirectory = Options("restored").DataDirectory;
+        options.ReplacesCluster = Advised("--replaces");
+        options.RestoreWithErased = advice.Contains("add --restore-with-erased", StringComparison.Ordinal);
+        LoomRestoreOptions restore = new()
+        {
+            RevisionBump = long.Parse(Advised("--restore-bump-revision"), provider: null),
+        };
+        LoomRestoreReport report = await LoomBackup.RestoreAsync(Advised("--restore-from"), options, restore);
+
+        Assert.That(report.Warnings(), Has.One.Contains("run: loom erase"));
+        await using LoomStore restored = await LoomStore.OpenAsync(options);
+        await BackedUpAsync(restored);
+        Assert.That(restored.Replica.Lineage!.Earlier, Does.Contain(recovered), "what makes its members stop");
     }
 
     private async Task<LoomRecoveryPlan> PlanAsync(string? acceptRisk = null)

@@ -258,6 +258,7 @@ internal sealed class ArchiveRestoreTests : BackupFolderTest
         await BackedUpAsync(second);
 
         Assert.That(report.Backup.KeyCount, Is.EqualTo(5));
+        Assert.That(report.Epoch, Is.GreaterThan(first.Epoch));
         Assert.That(report.Warnings(), Has.One.Contains("has later writes"));
         ArchiveTarget past = new() { Cluster = second.Status.Raft.ClusterId, Revision = 3 };
         Assert.That(() => past.FindBase(new(Archived()), Folder), Throws.Exception.Message.Contains("Restore a copy"));
@@ -275,6 +276,62 @@ internal sealed class ArchiveRestoreTests : BackupFolderTest
         Assert.That(
             (await LoomBackup.TestRestoreAsync(Folder, Keys)).ClusterId,
             Is.EqualTo(second.Status.Raft.ClusterId)
+        );
+    }
+
+    /// <summary>A small bump leaves the epoch to the base of the replaced cluster. Without an archive, only the bump is left.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_restore_from_before_an_earlier_restore_has_a_higher_epoch()
+    {
+        ArchiveFile[] pieces = await WriteAndCloseAsync();
+        LoomRestoreOptions Replacing(ulong id) =>
+            new()
+            {
+                Revision = new Revision(3),
+                ReplacesCluster = id,
+                RevisionBump = 10,
+            };
+        await LoomBackup.RestoreAsync(Folder, Options("first"), Replacing(pieces[0].Cluster));
+        ulong first;
+        await using (LoomStore store = await LoomStore.OpenAsync(Options("first")))
+        {
+            await BackedUpAsync(store);
+            first = store.Status.Raft.ClusterId;
+        }
+
+        Assert.That((await LoomBackup.RestoreAsync(Folder, Options("second"), Replacing(first))).Epoch, Is.EqualTo(2));
+        string single = PathOf(Archived().First(file => file.IsBase));
+        LoomRestoreOptions blind = new() { RevisionBump = 3 * LoomBackup.DefaultRevisionBump };
+        Assert.That((await LoomBackup.RestoreAsync(single, Options("third"), blind)).Epoch, Is.EqualTo(3));
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_refusal_names_the_last_of_several_erases()
+    {
+        LoomOptions options = Options();
+        options.ArchivePace = Fast with { UpkeepRounds = int.MaxValue };
+        LoomRestoreOptions before;
+        long last = 0;
+        await using (LoomStore store = await LoomStore.OpenAsync(options))
+        {
+            before = new() { Revision = await store.PutAsync("a", 1) };
+            for (int i = 0; i < 2; i++)
+            {
+                await BackedUpAsync(store);
+                await store.PutAsync("a", i);
+                await store.Maintenance.EraseAsync();
+                last = store.Replica.Machine.Current.EraseRevision;
+            }
+
+            await BackedUpAsync(store);
+        }
+
+        Array.ForEach([.. Archived().Where(file => file.IsBase).Skip(1).Select(PathOf)], File.Delete);
+        await Assert.ThatAsync(
+            () => LoomBackup.RestoreAsync(Folder, Options("copy"), before),
+            Throws.Exception.Message.Contains($"the last one at revision {last}")
         );
     }
 

@@ -28,7 +28,7 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
         );
         Assert.That((await LoomBackup.TestRestoreAsync(FileName, Keys)).Hash, Is.EqualTo(plain.Hash));
         Assert.That(
-            (await LoomBackup.ListAsync(Root)).Select(file => (file.Path, file.EncryptionKeyId)),
+            (await LoomBackup.ListAsync(Root)).Select(file => (file.Path, file.EncryptionKeyIds.SingleOrDefault())),
             Is.EquivalentTo(new[] { (FileName, (string?)Keys.Ids[0]), (plain.Path, null) })
         );
     }

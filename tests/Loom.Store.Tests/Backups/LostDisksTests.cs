@@ -101,7 +101,10 @@ internal sealed class LostDisksTests : BackupFolderTest
 
         options.IgnoreBackupsOf = Advised(await RefusalAsync(options), "--ignore-backups-of").Split(',');
         LoomBackupFile second = await LoseAloneAsync(options, value: "second");
-        Assert.That(await LoomBackup.ListAsync(Folder), Is.EqualTo(new[] { precious, second }));
+        Assert.That(
+            await LoomBackup.ListAsync(Folder),
+            Is.EqualTo(new[] { precious, second }).UsingPropertiesComparer()
+        );
 
         Follow(await RefusalAsync(options), options);
         await using LoomStore restored = await LoomStore.OpenAsync(options);

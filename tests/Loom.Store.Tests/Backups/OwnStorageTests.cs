@@ -66,7 +66,7 @@ internal sealed class OwnStorageTests : BackupFolderTest
         Assert.That(refusal, ErrorCode.Is(LoomErrorCode.CannotOpen).And.Message.Contains($"{location} holds backups"));
 
         LoomBackupFile newest = (await LoomBackup.ListAsync(storage))[^1];
-        Assert.That(newest.EncryptionKeyId, Is.EqualTo(Keys.Ids[0]));
+        Assert.That(newest.EncryptionKeyIds.Single(), Is.EqualTo(Keys.Ids[0]));
         options.RestoreFrom = newest.Path;
         await using LoomStore restored = await LoomStore.OpenAsync(options);
         Assert.That(await restored.GetAsync<string>("a"), Is.EqualTo("2"));

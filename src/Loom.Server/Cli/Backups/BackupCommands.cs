@@ -149,7 +149,7 @@ internal static class BackupCommands
             files,
             Json,
             "backups",
-            ["FROM", "TIME", "CLUSTER", "REVISION", "KEYS", "BYTES", "KEY ID", "FILE"],
+            ["FROM", "TIME", "CLUSTER", "REVISION", "KEYS", "BYTES", "KEY IDS", "FILE"],
             Row,
             isWide: true,
             showsEmptyTable: true
@@ -163,7 +163,7 @@ internal static class BackupCommands
             file.Revision?.ToString() ?? "-",
             file.KeyCount?.ToString(CultureInfo.InvariantCulture) ?? "-",
             file.SizeBytes.ToString(CultureInfo.InvariantCulture),
-            file.EncryptionKeyId ?? "-",
+            file.EncryptionKeyIds.Count == 0 ? "-" : string.Join(',', file.EncryptionKeyIds),
             file.Path,
         ];
 
@@ -172,7 +172,7 @@ internal static class BackupCommands
             file.Path,
             Time(file),
             file.SizeBytes,
-            file.EncryptionKeyId,
+            file.EncryptionKeyIds,
             From(file),
             file.ClusterId?.ToString("x", CultureInfo.InvariantCulture),
             file.Revision?.Number,

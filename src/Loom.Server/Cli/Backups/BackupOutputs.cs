@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Backups;
@@ -32,7 +31,7 @@ internal sealed record BackupFileOutput(
     string File,
     string Time,
     long Bytes,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? KeyId,
+    IEnumerable<string> KeyIds,
     string? From,
     string? ClusterId,
     long? Revision,

@@ -1,3 +1,5 @@
+using Loom.Store.Backups;
+
 namespace Loom.Server.Cli.Backups;
 
 /// <summary>
@@ -70,7 +72,14 @@ internal sealed record RecoverSteps(
         $"{Plan.Best!.Path} (up to revision {Plan.Best.Revision}) and the archive in {Plan.ForkedArchive!.Place} (up to revision {Plan.ForkedArchive.Revision}) each have writes that the other lacks, as after a start from an old copy of a disk";
 
     private string Choose =>
-        $"choose one. To keep the directory's writes, add --without-archive. To keep the archive's, run loom backup restore {Platform.ShellWord.Of(Plan.ForkedArchive!.Place)} with --replaces {Plan.Best!.ClusterId:x}";
+        "choose one. To keep the directory's writes, add --without-archive. To keep the archive's, "
+        + ArchiveErrors.RestoreInsteadAdvice(
+            Plan.ForkedArchive!.Place,
+            [Plan.Best!.ClusterId],
+            Plan.Best.Revision,
+            Plan.Best.Epoch,
+            Plan.Best.EraseRevision
+        );
 
     private string Unread => $"the archive in {Plan.OpenArchive!.Place} may hold more. {Plan.OpenArchive.Problem}";
 

@@ -26,7 +26,12 @@ internal static class RecoverText
             return;
         }
 
-        foreach (LoomSurvivor survivor in survivors)
+        // The runbook names a directory together with its own report.
+        foreach (
+            LoomSurvivor survivor in survivors.DistinctBy(one =>
+                (one.Machine, one.Path, one.Member, one.LastTerm, one.LastIndex, one.Problem)
+            )
+        )
         {
             Write(data, survivor);
         }
@@ -130,6 +135,15 @@ internal static class RecoverText
             return;
         }
 
+        if (plan.ForkedArchive is { } forked)
+        {
+            data.Fact(
+                "best",
+                $"none: {best.Path} of {best.Name} and the archive in {forked.Place} each have writes that the other lacks"
+            );
+            return;
+        }
+
         data.Fact(
             "best",
             plan.NewerArchive is { } newer
@@ -146,9 +160,9 @@ internal static class RecoverText
             return;
         }
 
-        if (plan.NotExamined.Count > 0)
+        if (plan.NotExamined.Intersect(plan.Open).ToArray() is [_, ..] unseen)
         {
-            data.Fact("not seen", $"{Join(plan.NotExamined, "")}: no directory and no report of them was given");
+            data.Fact("not seen", $"{Join(unseen, "")}: no directory and no report of them was given");
         }
 
         if (plan.Archives.Count == 0 && plan.MayLose)
@@ -162,7 +176,10 @@ internal static class RecoverText
         );
         if (plan.MayLose)
         {
-            data.Fact("may be lost", $"acknowledged writes after revision {plan.CommittedRevision}: {Witnesses(plan)}");
+            data.Fact(
+                "may be lost",
+                $"acknowledged writes after revision {plan.CommittedRevision}: {Witnesses(plan)}{OtherFolders(plan)}"
+            );
             data.Fact(
                 "observers",
                 "one that still runs may have these writes. This saves them, and prints its revision: loom backup save FILE --endpoints OBSERVER"
@@ -186,6 +203,12 @@ internal static class RecoverText
         plan is { Missing.Count: 0, NewerArchive: not null } ? "the directories are older copies"
         : plan.Missing.Count == 0 ? "the end of the log cannot be read"
         : $"{Join(plan.Missing, "")} could acknowledge them without these directories";
+
+    /// <summary>Members with local folders each keep an archive, and that of a survivor ends where its log does.</summary>
+    private static string OtherFolders(LoomRecoveryPlan plan) =>
+        plan.Missing.Count > 0 && plan.Archives.Any(one => !one.Place.Contains("://", StringComparison.Ordinal))
+            ? ". If they had backup folders of their own, those may have these writes: check each with --archive PLACE, and go on with the newest"
+            : "";
 
     /// <summary>Joins names as "a, b and c". Returns <paramref name="none"/> if there are no names.</summary>
     public static string Join(IEnumerable<string> names, string none)

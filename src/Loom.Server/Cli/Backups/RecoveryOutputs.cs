@@ -80,8 +80,8 @@ internal sealed record RecoverOutput(
         new(
             SurvivorJson.Of(survivors),
             SurvivorJson.Of(plan.Archives),
-            plan.NewerArchive?.Place ?? plan.Best?.Path,
-            plan.NewerArchive?.Machine ?? plan.Best?.Machine,
+            plan.ForkedArchive is null ? plan.NewerArchive?.Place ?? plan.Best?.Path : null,
+            plan.ForkedArchive is null ? plan.NewerArchive?.Machine ?? plan.Best?.Machine : null,
             plan.HasQuorum,
             plan.MayLose,
             plan.CommittedRevision,

@@ -14,17 +14,43 @@ internal static class ArchiveErrors
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", CultureInfo.InvariantCulture);
 
     /// <summary>Returns the clause that tells an operator how to replace a lost cluster with its newest state.</summary>
-    public static string RestoreAdvice(string path, ulong cluster, LoomOptions options)
+    public static string RestoreAdvice(string path, ulong cluster, LoomOptions options) =>
+        StartAdvice(path, [cluster]) + NewestAdvice(options);
+
+    /// <summary>Returns the clause that removes a time which is left from an earlier restore, or "" if there is none.</summary>
+    public static string NewestAdvice(LoomOptions options) =>
+        options.RestoreAt.Length == 0 ? "" : ". For the newest state, also remove --restore-at (LoomOptions.RestoreAt)";
+
+    /// <summary>
+    /// Returns the advice to restore an archive in place of a state that went on without it. The archive knows nothing
+    /// of that state, so the flags must carry all that a restore would otherwise read there.
+    /// </summary>
+    /// <param name="path">The place of the archive.</param>
+    /// <param name="clusters">The owner of the archive, and then the clusters that have followed it.</param>
+    /// <param name="revision">The revision of the state that is given up, which clients may have seen.</param>
+    /// <param name="epoch">Its epoch, which fencing tokens carry.</param>
+    /// <param name="erased">The revision of its last erase, or 0.</param>
+    public static string RestoreInsteadAdvice(
+        string path,
+        IEnumerable<ulong> clusters,
+        long revision,
+        long epoch,
+        long erased
+    )
     {
-        string advice = string.Format(
-            CultureInfo.InvariantCulture,
-            "start each voter without data, and with --restore-from {0} --replaces {1:x} (an application sets LoomOptions.RestoreFrom and ReplacesCluster instead)",
-            ShellWord.Of(path),
-            cluster
-        );
-        return options.RestoreAt.Length == 0
+        const long Step = LoomBackup.DefaultRevisionBump;
+        long bump = (Math.Max(revision / Step, epoch) + 1) * Step;
+        string advice =
+            $"{StartAdvice(path, clusters)}. Also raise the revision (LoomOptions.RestoreRevisionBump) with --restore-bump-revision {bump}";
+        return erased <= 0
             ? advice
-            : advice + ". For the newest state, also remove --restore-at (LoomOptions.RestoreAt)";
+            : $"{advice}. That may undo the erase at revision {erased}: add --restore-with-erased (LoomOptions.RestoreWithErased), and afterwards delete those values and run loom erase again";
+    }
+
+    private static string StartAdvice(string path, IEnumerable<ulong> clusters)
+    {
+        string ids = string.Join(',', clusters.Select(id => $"{id:x}"));
+        return $"start each voter without data, and with --restore-from {ShellWord.Of(path)} --replaces {ids} (an application sets LoomOptions.RestoreFrom and ReplacesCluster instead)";
     }
 
     public static LoomException BeforeRestore(string place, ulong earlier) =>

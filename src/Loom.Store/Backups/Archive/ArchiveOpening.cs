@@ -119,17 +119,18 @@ internal sealed class ArchiveOpening(ArchiveContext context)
 
     private ArchiveAheadException Ahead(ArchiveGeneration current)
     {
-        // Clients may have seen this cluster's revisions, so a restore must start above them.
-        const long Step = 1_000_000_000;
-        long bump = ((context.Replica.Machine.Revision / Step) + 1) * Step;
-        string restore = ArchiveErrors.RestoreAdvice(
+        Lineage own = context.Entries.Lineage;
+        IEnumerable<ulong> since = own.Ancestry.Earlier.Append(own.Cluster).SkipWhile(id => id != current.Cluster);
+        string restore = ArchiveErrors.RestoreInsteadAdvice(
             context.Storage.Location,
-            current.Cluster,
-            context.Replica.Options
+            since.Distinct(),
+            context.Replica.Machine.Revision,
+            context.Replica.Machine.Current.Epoch,
+            context.Replica.Machine.Current.EraseRevision
         );
         return new ArchiveAheadException(
             $"The archive has writes that this cluster lacks, up to revision {current.Newest.Revision} of {ArchiveErrors.Text(current.Newest.Time)}, so this cluster does not take it over. "
-                + $"To get those writes back, and lose what was written here since, {restore}. Also raise the revision (LoomOptions.RestoreRevisionBump) with --restore-bump-revision {bump}. "
+                + $"To get those writes back, and lose what was written here since, {restore}{ArchiveErrors.NewestAdvice(context.Replica.Options)}. "
                 + $"To give them up (LoomOptions.IgnoreBackupsOf), restart this member with --ignore-backups-of {current.Name}"
         );
     }

@@ -67,6 +67,19 @@ internal static class ArchivePlan
         }
     }
 
+    /// <summary>Returns the last pieces of a run that together have less than an eighth of its bytes.</summary>
+    public static ArchiveFile[] SmallEnd(ArchiveFile[] run)
+    {
+        long room = run.Sum(piece => piece.Bytes) / 8;
+        int first = run.Length;
+        while (first > 0 && run[first - 1].Bytes < room)
+        {
+            room -= run[--first].Bytes;
+        }
+
+        return run[first..];
+    }
+
     /// <summary>Returns the pieces without entries whose date a later piece has overtaken.</summary>
     public static IEnumerable<ArchiveFile> Overtaken(ArchiveGeneration generation) =>
         generation

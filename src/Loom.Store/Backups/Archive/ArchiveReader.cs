@@ -124,8 +124,7 @@ internal sealed class ArchiveReader : IDisposable
     }
 
     /// <inheritdoc cref="SnapshotReplay.Capture"/>
-    public RaftSnapshot Capture(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>? describe = null) =>
-        replay.Capture(describe);
+    public RaftSnapshot Capture() => replay.Capture();
 
     public void Dispose() => Machine.Dispose();
 

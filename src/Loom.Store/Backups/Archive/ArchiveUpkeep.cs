@@ -1,3 +1,5 @@
+using System.Runtime.ExceptionServices;
+
 namespace Loom.Store.Backups;
 
 /// <summary>
@@ -104,18 +106,43 @@ internal sealed class ArchiveUpkeep
             : files;
     }
 
+    /// <summary>
+    /// Merges what it can, and then throws the first failure. A large merge may find no room while small ones do, and
+    /// without those the archive would grow by a file each second.
+    /// </summary>
     private async Task MergeAllAsync(ArchiveGeneration generation, CancellationToken token)
     {
+        ExceptionDispatchInfo? failure = null;
         foreach (ArchiveFile[] run in ArchivePlan.Merges(generation, survey.IsReadable).ToList())
         {
-            await MergeAsync(run, token).ConfigureAwait(false);
+            ArchiveFile[]? replaced = null;
+            for (ArchiveFile[] part = run; replaced is null && part.Length > 1; part = ArchivePlan.SmallEnd(part))
+            {
+                await TryAsync(async () => replaced = await MergeAsync(part, token).ConfigureAwait(false))
+                    .ConfigureAwait(false);
+            }
+
+            await TryAsync(() => DeleteAsync(replaced ?? [], merges, token)).ConfigureAwait(false);
         }
 
-        await DeleteAsync(ArchivePlan.Overtaken(generation), merges, token).ConfigureAwait(false);
+        await TryAsync(() => DeleteAsync(ArchivePlan.Overtaken(generation), merges, token)).ConfigureAwait(false);
+        failure?.Throw();
+
+        async Task TryAsync(Func<Task> step)
+        {
+            try
+            {
+                await step().ConfigureAwait(false);
+            }
+            catch (Exception exception) when (!token.IsCancellationRequested)
+            {
+                failure ??= ExceptionDispatchInfo.Capture(exception);
+            }
+        }
     }
 
-    /// <summary>Replaces a run of pieces by one. The old ones go only after the new one has been read back.</summary>
-    private async Task MergeAsync(ArchiveFile[] run, CancellationToken token)
+    /// <summary>Writes a run of pieces as one, and reads that back. Returns the pieces that it makes needless.</summary>
+    private async Task<ArchiveFile[]> MergeAsync(ArchiveFile[] run, CancellationToken token)
     {
         LoomBackupKeys? keys = context.Keys.Load();
         List<ArchiveBatch> batches = [];
@@ -131,14 +158,14 @@ internal sealed class ArchiveUpkeep
 
         if (!isWhole)
         {
-            return;
+            return [];
         }
 
         ArchiveFile merged = run[^1] with { After = run[0].After, Writer = context.Node.Status.MemberId.Value };
         if (merged.After == run[^1].After)
         {
             // The new piece could have the name of the last one, and no file is ever replaced.
-            return;
+            return [];
         }
 
         bool isStored = false;
@@ -157,7 +184,7 @@ internal sealed class ArchiveUpkeep
             }
         }
 
-        await DeleteAsync(run.Where(piece => piece.Name != merged.Name), merges, token).ConfigureAwait(false);
+        return [.. run.Where(piece => piece.Name != merged.Name)];
     }
 
     /// <summary>Deletes the temporary files that killed members have left.</summary>

@@ -26,21 +26,26 @@ internal sealed class LaterErase(GuardedStorage storage, LoomBackupKeys? keys, I
         IEnumerable<ArchiveGeneration> later = listing.Generations.SkipWhile(one =>
             one.Cluster != restored.Report.ClusterId || one.Newest.Last < restored.Report.Index
         );
+        List<long> erases = [];
         foreach (ArchiveGeneration generation in later)
         {
-            if (await FindAsync(generation, token).ConfigureAwait(false) is { } revision)
-            {
-                throw ArchiveErrors.Refused(
-                    $"That state is older than the erase at revision {revision}, so it may bring erased values back. Restore a later state. "
-                        + "Or add --with-erased (loom serve: --restore-with-erased, LoomOptions.RestoreWithErased), and then delete those values and run loom erase again."
-                );
-            }
+            erases.AddRange(await FindAsync(generation, token).ConfigureAwait(false));
+        }
+
+        if (erases is [var first, ..])
+        {
+            string last = erases[^1] == first ? "" : $", and than the last one at revision {erases[^1]}";
+            throw ArchiveErrors.Refused(
+                $"That state is older than the erase at revision {first}{last}, so it may bring erased values back. Restore a later state. "
+                    + "Or add --with-erased (loom serve: --restore-with-erased, LoomOptions.RestoreWithErased), and then delete those values and run loom erase again."
+            );
         }
     }
 
-    /// <summary>Returns the revision of a later erase. A base knows the last one before it, so only later pieces are read.</summary>
-    private async Task<long?> FindAsync(ArchiveGeneration generation, CancellationToken token)
+    /// <summary>Returns the revisions of later erases. A base knows the last one before it, so only later pieces are read.</summary>
+    private async Task<List<long>> FindAsync(ArchiveGeneration generation, CancellationToken token)
     {
+        List<long> erases = [];
         bool isSuccessor = generation.Cluster == restored.Report.ClusterId;
         long covered = isSuccessor ? restored.Report.Index : 0;
         if (
@@ -52,7 +57,7 @@ internal sealed class LaterErase(GuardedStorage storage, LoomBackupKeys? keys, I
             long erased = StateHeader.Decode(head.Header.Span).State.EraseRevision;
             if (isSuccessor && erased > RestoredErase)
             {
-                return erased;
+                erases.Add(erased);
             }
 
             covered = Math.Max(covered, start.Last);
@@ -61,19 +66,16 @@ internal sealed class LaterErase(GuardedStorage storage, LoomBackupKeys? keys, I
         foreach (ArchiveFile piece in generation.Pieces.Where(one => isSuccessor && one.Last > covered))
         {
             List<ArchiveBatch> batches = await TryReadAsync(piece, token).ConfigureAwait(false);
-            CompactCommand? erase = batches
+            IEnumerable<CompactCommand> found = batches
                 .SelectMany(batch => batch.Entries)
                 .Where(entry => entry.Index > covered)
                 .SelectMany(ArchiveBatch.CommandsOf)
                 .OfType<CompactCommand>()
-                .FirstOrDefault(command => command.Erases && command.Revision > RestoredErase);
-            if (erase is not null)
-            {
-                return erase.Revision;
-            }
+                .Where(command => command.Erases && command.Revision > RestoredErase);
+            erases.AddRange(found.Select(command => command.Revision));
         }
 
-        return null;
+        return erases;
     }
 
     private async Task<SnapshotManifest?> TryReadStartAsync(ArchiveFile start, CancellationToken token)

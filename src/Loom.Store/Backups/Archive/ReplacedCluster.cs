@@ -1,15 +1,32 @@
 using System.Diagnostics;
 using Loom.Raft;
 using Loom.Raft.Model;
+using Loom.Raft.Snapshots;
 using Loom.Store.Snapshots;
+using Loom.Store.State;
 
 namespace Loom.Store.Backups;
 
 /// <summary>The cluster that a restore replaces, as its archive shows it (rule B4).</summary>
 /// <param name="Lineage">Its history, with which the new cluster proves to the fleet that it is the successor.</param>
 /// <param name="Revision">The highest revision that it is known to have reached.</param>
-internal sealed record ReplacedCluster(Lineage Lineage, long Revision)
+/// <param name="Epoch">Its epoch, or 0 if it has no base of its own.</param>
+internal sealed record ReplacedCluster(Lineage Lineage, long Revision, long Epoch = 0)
 {
+    /// <summary>
+    /// Adds clusters that went on without the archive, so that their members stop too (rule H4). Nothing shows their
+    /// token, which is taken to be that of this cluster or of the new one.
+    /// </summary>
+    public ReplacedCluster Including(IEnumerable<ulong> others, string newToken)
+    {
+        ulong[] proofs = [Lineage.TokenProof, LeaderNote.ProofOf(InitialConfiguration.TokenHash(newToken))];
+        IEnumerable<EarlierCluster> added = others.SelectMany(
+            _ => proofs,
+            (id, proof) => new EarlierCluster(id, proof)
+        );
+        return this with { Lineage = Lineage with { Earlier = [.. Lineage.Earlier.Union(added)] } };
+    }
+
     /// <summary>
     /// Returns why this cluster cannot be replaced, or null if it can. The flags of a restore may have stayed in a unit
     /// file, or have been copied into a rehearsal. So the cluster must still own its archive, and have stopped writing it.
@@ -47,10 +64,9 @@ internal sealed record ReplacedCluster(Lineage Lineage, long Revision)
     }
 
     /// <summary>
-    /// Describes the cluster with this id, which must be that of the restored state or a successor. Returns null if the
-    /// backup alone says all that is needed.
+    /// Describes the cluster with this id, which must be that of the restored state or a successor.
     /// </summary>
-    public static async Task<ReplacedCluster?> FindAsync(
+    public static async Task<ReplacedCluster> FindAsync(
         BackupSource source,
         InspectedBackup backup,
         ulong id,
@@ -61,7 +77,7 @@ internal sealed record ReplacedCluster(Lineage Lineage, long Revision)
         ulong restored = backup.Report.ClusterId;
         if (!source.IsArchive && restored == id)
         {
-            return null;
+            return new(RaftRestoration.LineageOf(backup.Description) with { ArchivedUntil = 0 }, Revision: 0);
         }
 
         if (
@@ -72,20 +88,23 @@ internal sealed record ReplacedCluster(Lineage Lineage, long Revision)
             ArchiveListing listing = await ArchiveListing.ReadAsync(storage, token).ConfigureAwait(false);
             ArchiveGeneration[] own = [.. listing.Generations.Where(one => one.Cluster == id)];
             Lineage lineage = RaftRestoration.LineageOf(backup.Description);
-            if (restored != id)
+            long epoch = 0;
+            if (restored != id && own.SelectMany(one => one.Bases).LastOrDefault() is { } start)
+            {
+                SnapshotManifest head = await BackupFile
+                    .ReadStartAsync(storage.SourceOf(start.Name), BackupSettings.Keys(options), token)
+                    .ConfigureAwait(false);
+                lineage = RaftRestoration.LineageOf(head);
+                epoch = StateHeader.Decode(head.Header.Span).State.Epoch;
+            }
+            else if (restored != id)
             {
                 // A successor that was lost before its first base has left only its id.
-                lineage = own.SelectMany(one => one.Bases).LastOrDefault() is { } start
-                    ? RaftRestoration.LineageOf(
-                        await BackupFile
-                            .ReadStartAsync(storage.SourceOf(start.Name), BackupSettings.Keys(options), token)
-                            .ConfigureAwait(false)
-                    )
-                    : lineage.Restored(restored, isCopy: false) with
-                    {
-                        Cluster = id,
-                        TokenProof = lineage.TokenProof,
-                    };
+                lineage = lineage.Restored(restored, isCopy: false) with
+                {
+                    Cluster = id,
+                    TokenProof = lineage.TokenProof,
+                };
             }
 
             if (lineage.IsOrReplaces(restored))
@@ -97,7 +116,8 @@ internal sealed record ReplacedCluster(Lineage Lineage, long Revision)
                     {
                         ArchivedUntil = until,
                     },
-                    own.Max(one => one.Files.Max(file => file.Revision))
+                    own.Max(one => one.Files.Max(file => file.Revision)),
+                    epoch
                 );
             }
         }
