@@ -54,11 +54,55 @@ public sealed class LeavingVoterTests
             ChangeAsync(cluster, "replace a1 a2 --dry-run"),
             ChangeAsync(cluster, "replace a1 a2"),
             ChangeAsync(cluster, "remove a1"),
+            ChangeAsync(cluster, SyncWithoutA1(cluster)),
             first
         );
 
         Assert.That(repeats.Select(run => run.Code), Is.All.Zero, string.Concat(repeats.Select(run => run.Error)));
         Assert.That(repeats.Select(run => run.Output), Has.None.Contain("\ta1\t").And.All.Contain("\ta2\t"));
+    }
+
+    [Test]
+    public async Task Commands_wait_until_their_own_timeout_for_a_change_that_is_held_up()
+    {
+        using ProcessCluster cluster = await StartAsync(WithStandby, flush: 1000);
+        Task<CommandRun> first = ChangeAsync(cluster, "replace a1 a2", "3m");
+        await UntilLeavingAsync(cluster);
+        cluster["a1"].Kill();
+        string[] repeats = ["replace a1 a2", "remove a1", "promote a2", SyncWithoutA1(cluster)];
+        Task<CommandRun>[] patient = [first, .. repeats.Select(command => ChangeAsync(cluster, command, "3m"))];
+
+        // This timeout is longer than a member waits for one call.
+        CommandRun hasty = await ChangeAsync(cluster, "replace a1 a2", "12s");
+        Assert.That(hasty.Code, Is.AnyOf(5, 7), hasty.Error);
+        Assert.That(patient.Where(run => run.IsCompleted).Select(run => run.Result.Error), Is.Empty);
+
+        cluster.Members.ToList().ForEach(member => member.Disk!.Mend());
+        cluster.Start("a1");
+        CommandRun[] runs = await Task.WhenAll(patient);
+        Assert.That(runs.Select(run => run.Code), Is.All.Zero, string.Concat(runs.Select(run => run.Error)));
+        Assert.That(runs.Select(run => run.Output), Has.None.Contain("\ta1\t").And.All.Contain("\ta2\ta\tvoter"));
+
+        CommandRun late = await ChangeAsync(cluster, "replace a1 a2");
+        Assert.That(late.Code, Is.Zero, late.Error);
+        Assert.That(late.Error, Does.Contain("a2 votes already and the cluster has no member 'a1'"));
+        Assert.That((await ChangeAsync(cluster, SyncWithoutA1(cluster))).Code, Is.Zero);
+    }
+
+    /// <summary>Both commands list the members before the first has added one, so the leader refuses the second.</summary>
+    [Test]
+    public async Task A_member_that_two_commands_add_at_once_is_added_once_and_both_say_how_to_start_it()
+    {
+        using ProcessCluster cluster = await StartAsync(WithStandby, flush: 1000);
+        const string Add = "add b2 --standby --datacenter b --peer-urls http://127.0.0.1:1";
+
+        CommandRun[] runs = await Task.WhenAll(ChangeAsync(cluster, Add, "1m"), ChangeAsync(cluster, Add, "1m"));
+
+        Assert.That(
+            runs.Select(run => run.Error),
+            Has.All.Contain($"--initial-cluster-token '{ProcessCluster.Token}'")
+        );
+        Assert.That(runs.Select(run => run.Output.Split("\tb2\t").Length - 1), Is.All.EqualTo(1));
     }
 
     [Test]
@@ -120,8 +164,20 @@ public sealed class LeavingVoterTests
     private static Task UntilLeavingAsync(ProcessCluster cluster) =>
         Wait.UntilAsync(() => RunAsync(cluster["b1"], "member", "list"), list => list.Error.Contains("a1 is leaving"));
 
-    private static Task<CommandRun> ChangeAsync(ProcessCluster cluster, string command) =>
-        RunAsync(cluster["b1"], ["member", .. command.Split(' '), "--accept-risk", "a test"]);
+    private static string SyncWithoutA1(ProcessCluster cluster) =>
+        "sync " + string.Join(',', cluster.Members.Skip(1).Select(member => member.ClusterEntry));
+
+    private static Task<CommandRun> ChangeAsync(ProcessCluster cluster, string command, string timeout = "20s") =>
+        CommandRun.OfAsync([
+            "member",
+            .. command.Split(' '),
+            "--accept-risk",
+            "a test",
+            "--endpoints",
+            cluster["b1"].Endpoint,
+            "--timeout",
+            timeout,
+        ]);
 
     private static Task<CommandRun> RunAsync(MemberProcess asked, params string[] arguments) =>
         CommandRun.OfAsync([.. arguments, "--endpoints", asked.Endpoint, "--timeout", "20s"]);

@@ -54,6 +54,24 @@ internal sealed class MemberCommandTests
     }
 
     [Test]
+    public async Task A_mistyped_name_is_not_taken_for_a_member_that_is_gone()
+    {
+        Assert.That((await RunAsync([.. FourthVoter, "--standby"])).Code, Is.Zero);
+        CommandRun[] runs =
+        [
+            await RunAsync("replace", "wset1", "west2"),
+            await RunAsync("replace", "west1", "wset1"),
+            await RunAsync("remove", "wset1"),
+        ];
+        CommandRun again = await RunAsync([.. FourthVoter, "--standby"]);
+        Assert.That((await RunAsync("remove", "west2")).Code, Is.Zero);
+
+        Assert.That(runs.Select(run => run.Code), Is.All.EqualTo(3));
+        Assert.That(runs.Select(run => run.Error), Has.All.Contain("there is no member 'wset1'"));
+        Assert.That(again.Error, Does.Contain("has a member west2"));
+    }
+
+    [Test]
     public async Task A_fourth_voter_in_three_datacenters_is_refused([Values] bool isDryRun)
     {
         // A voter that the leader has not heard yet does not count, and then no datacenter may be lost anyway.

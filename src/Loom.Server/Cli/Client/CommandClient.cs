@@ -117,8 +117,14 @@ internal sealed class CommandClient : IAsyncDisposable
         RunAsync(_ => CallAsync(CallKind.Read, rpc, timeout).AsTask(), write: false);
 
     /// <summary>Calls an RPC that must not be applied twice. A dry run is treated as a read.</summary>
-    public Task<T> WriteAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc, bool isDryRun = false) =>
-        isDryRun ? ReadAsync(rpc) : RunAsync(_ => CallAsync(CallKind.PlainWrite, rpc, null).AsTask(), write: true);
+    public Task<T> WriteAsync<T>(
+        Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc,
+        bool isDryRun = false,
+        TimeSpan? timeout = null
+    ) =>
+        isDryRun
+            ? ReadAsync(rpc, timeout)
+            : RunAsync(_ => CallAsync(CallKind.PlainWrite, rpc, timeout).AsTask(), write: true);
 
     public Task<RangeResult> RangeAsync(RangeQuery query, ReadConsistency? consistency = null) =>
         ReadAsync(store => store.RangeAsync(query, consistency ?? ReadConsistency.Linearizable, interrupted).AsTask());

@@ -6,7 +6,6 @@ using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
-using ClusterService = Loom.Client.Protos.Admin.Cluster.ClusterClient;
 using MemberChange = Loom.Client.Protos.Admin.MemberChange;
 
 namespace Loom.Server.Cli.Cluster;
@@ -44,6 +43,9 @@ internal sealed class MemberChangeCommand
     /// </summary>
     public bool NeedsNewestMembers { get; init; }
 
+    /// <summary>Returns what the command says if it finds nothing left to change.</summary>
+    public Func<ParseResult, string> NothingToDo { get; init; } = _ => "the cluster has these members already";
+
     /// <summary>
     /// Sets the command's action, which sends the requested membership changes to the cluster and prints the resulting
     /// members.
@@ -60,30 +62,30 @@ internal sealed class MemberChangeCommand
         Func<ParseResult, string?>? awaited = null
     ) => common.SetAction(command, async (parsed, session) =>
         {
-            if (NeedsNewestMembers)
+            MemberChangeCalls calls = new(session);
+            MemberReport before = await (NeedsNewestMembers ? calls.NewestAsync() : ReportCalls.FirstAsync(session));
+            MemberChange[] wanted = changes(parsed, new KnownNames(before.Members));
+            if (wanted.Length == 0 && !NeedsNewestMembers)
             {
-                await session.Client.ReadBarrierAsync();
+                // A member that is behind must not decide that nothing is left to do.
+                before = await calls.NewestAsync();
+                wanted = changes(parsed, new KnownNames(before.Members));
             }
 
-            MemberReport before = await ReportCalls.FirstAsync(session);
+            if (wanted.Length == 0)
+            {
+                MemberTable.Write(session.Data, before.Members);
+                session.Note($"note: {NothingToDo(parsed)}, and nothing was changed");
+                return ExitCode.Ok;
+            }
+
             ChangeMembersRequest request = new()
             {
                 AcceptRisk = parsed.GetValue(risk)!,
                 DryRun = parsed.GetValue(dryRun),
+                Changes = { wanted },
             };
-            request.Changes.AddRange(changes(parsed, new KnownNames(before.Members)));
-            if (request.Changes.Count == 0)
-            {
-                MemberTable.Write(session.Data, before.Members);
-                session.Note("note: the cluster has these members already, and nothing was changed");
-                return ExitCode.Ok;
-            }
-
-            ChangeMembersResponse response = await session.Client.WriteAsync(
-                (invoker, call) => new ClusterService(invoker).ChangeMembersAsync(request, call),
-                request.DryRun
-            );
-            MemberReport after = ReportJson.Read(response.Report) ?? throw Unreadable(request);
+            (MemberReport after, string token) = await calls.SendAsync(request, before.Members);
             MemberTable.Write(session.Data, after.Members);
             foreach (ClusterMember dead in before.Members.Where(old => HasLostAddress(old, request, after)))
             {
@@ -104,7 +106,7 @@ internal sealed class MemberChangeCommand
             }
             else if (advice is not null)
             {
-                session.Note(advice(parsed, after.Members, response.ClusterToken));
+                session.Note(advice(parsed, after.Members, token));
             }
 
             if (!request.DryRun && awaited?.Invoke(parsed) is { } name)
@@ -116,12 +118,6 @@ internal sealed class MemberChangeCommand
 
             return ExitCode.Ok;
         });
-
-    private static CommandException Unreadable(ChangeMembersRequest request) =>
-        CommandException.Failure(
-            $"{(request.DryRun ? "nothing was changed" : "the change was made")}, and this version of loom cannot read the response",
-            "use the version of loom that the node has"
-        );
 
     private static bool HasLostAddress(ClusterMember old, ChangeMembersRequest request, MemberReport after) =>
         after.Members.All(member => member.Id != old.Id)
@@ -153,9 +149,14 @@ internal sealed class KnownNames(IReadOnlyList<ClusterMember> members)
 {
     public IReadOnlyList<ClusterMember> All => members;
 
+    /// <summary>Returns whether any member has this name or hexadecimal id.</summary>
+    public bool Has(string text) => members.Any(m => m.Name == text) || WithId(text) is not null;
+
     /// <summary>Returns the member with this name or hexadecimal id.</summary>
+    /// <param name="text">The name or the id.</param>
+    /// <param name="ifUnknown">A further hint for the error, if there is no such member.</param>
     /// <exception cref="CommandException">There is no such member, or several have that name.</exception>
-    public ClusterMember Find(string text)
+    public ClusterMember Find(string text, string ifUnknown = "")
     {
         ClusterMember[] named = [.. members.Where(m => m.Name == text)];
         if (named.Length == 1)
@@ -163,20 +164,26 @@ internal sealed class KnownNames(IReadOnlyList<ClusterMember> members)
             return named[0];
         }
 
-        if (
-            ulong.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
-            && members.FirstOrDefault(m => m.Id == id) is { } known
-        )
+        if (WithId(text) is { } known)
         {
             return known;
         }
 
         string all = string.Join(", ", members.Select(m => m.Name).Distinct(StringComparer.Ordinal));
         throw named.Length == 0
-            ? new CommandException(ExitCode.NotFound, $"there is no member '{text}'", $"the members are {all}")
+            ? new CommandException(
+                ExitCode.NotFound,
+                $"there is no member '{text}'",
+                $"the members are {all}{ifUnknown}"
+            )
             : CommandException.Usage(
                 $"there are {named.Length} members '{text}'",
                 $"name one by its id: {string.Join(" or ", named.Select(m => m.Id.ToString("x", CultureInfo.InvariantCulture)))}"
             );
     }
+
+    private ClusterMember? WithId(string text) =>
+        ulong.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
+            ? members.FirstOrDefault(m => m.Id == id)
+            : null;
 }

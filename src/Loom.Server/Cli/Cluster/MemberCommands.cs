@@ -108,9 +108,17 @@ internal static class MemberCommands
             "names or ids, as loom member list shows them",
             ArgumentArity.OneOrMore
         );
+
+        // The cluster forgets a removed member, so its name looks like a mistyped one. That must stay an error, or a
+        // script would go on and stop a member that still votes.
+        string ifUnknown = kind == "remove" ? "; if an earlier command has removed it, leave it out" : "";
         new MemberChangeCommand(common, command).SetAction(
             (parsed, members) =>
-                [.. parsed.GetValue(named)!.Select(one => new MemberChange { Kind = kind, Id = members.Find(one).Id })]
+                [
+                    .. parsed
+                        .GetValue(named)!
+                        .Select(one => new MemberChange { Kind = kind, Id = members.Find(one, ifUnknown).Id }),
+                ]
         );
         return command;
     }
@@ -120,11 +128,21 @@ internal static class MemberCommands
         Command command = new("replace", "Promote one member and remove another, in one step");
         Argument<string> old = command.Argument<string>("old", "the voter that goes, name or id");
         Argument<string> successor = command.Argument<string>("new", "the learner or standby that takes its place");
-        new MemberChangeCommand(common, command).SetAction(
+        MemberChangeCommand change = new(common, command)
+        {
+            NothingToDo = parsed =>
+                $"{parsed.GetValue(successor)} votes already and the cluster has no member '{parsed.GetValue(old)}', as after a replacement",
+        };
+        change.SetAction(
             (parsed, members) =>
             {
-                ClusterMember leaving = members.Find(parsed.GetValue(old)!);
                 ClusterMember next = members.Find(parsed.GetValue(successor)!);
+                if (!members.Has(parsed.GetValue(old)!) && next is { Role: "voter", IsStandIn: false, Change: null })
+                {
+                    return [];
+                }
+
+                ClusterMember leaving = members.Find(parsed.GetValue(old)!);
 
                 // If the old voter is dead, the autopilot may have been faster than the operator. The promotion then
                 // makes the lent vote permanent.
