@@ -1,4 +1,5 @@
 using Loom.Server.Errors;
+using Loom.Server.Tests.Doctor;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -110,6 +111,10 @@ internal sealed class ClusterAdviceTests
     {
         await using InProcessCluster<ServeRun> cluster = ServeKind.NewThree();
         await cluster.StartAllAsync();
+        await Wait.UntilAsync(
+            () => CommandRun.OfAsync("--endpoints", cluster.Endpoint(2), "put", "a", "1"),
+            put => put.Code == 0
+        );
         for (int i = 0; i < 2; i++)
         {
             await cluster.StopAsync(i);
@@ -127,7 +132,12 @@ internal sealed class ClusterAdviceTests
         Assert.That(status.Output, Does.Not.Contain("It forms once").And.Not.Contain("has not formed yet"));
         Assert.That(status.Output, Does.Contain($"{cluster.Names[0]} has no data. Its cluster exists"));
         Assert.That(status.Output, Does.Contain($"{cluster.Names[1]}\tvoter, no data").And.Not.Contain("no response"));
+        Assert.That(status.Output, Does.Contain("history reaches back to"));
         Assert.That(status.Code, Is.EqualTo(ExitCode.NoQuorum));
+
+        // The doctor finds the survivor too, although it is given only the emptied member.
+        DoctorRun doctor = await DoctorRun.UntilAsync(run => run.Examined == 1, "--endpoints", cluster.Endpoint(0));
+        Assert.That(doctor.Findings, Does.Contain("not-ready").And.Some.StartsWith("no-quorum"));
     }
 
     [Test]

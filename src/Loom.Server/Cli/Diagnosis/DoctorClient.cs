@@ -28,7 +28,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
         .. session.Client.Endpoints.Distinct().Select(address => new Visit(session.Client.At([address], wait))),
     ];
 
-    private Visit[] followed = [];
+    private readonly List<Visit> followed = [];
     private Visit? gatherer;
 
     /// <summary>
@@ -39,22 +39,16 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
     /// observer.</exception>
     public async Task<Observations> ObserveAsync()
     {
-        ClusterReport? cluster = await GatherAsync(visits, null);
+        ClusterReport? cluster = await GatherAsync(visits, null) ?? await GatherFromListedAsync();
         if (cluster is not null && !HasLeader(cluster))
         {
             // No member that we reached has a leader, but they may be the ones that are cut off. Only the others can
             // say whether they work, so ask them directly. We also get here from an observer, which has no facts of
             // members.
-            CommandClient asked = gatherer!.Client;
-            followed =
-            [
-                .. cluster
-                    .Members.Where(member => member.Facts is null)
-                    .SelectMany(member => member.ClientUrls)
-                    .Where(asked.MayFollow)
-                    .Select(url => new Visit(asked.At([url], wait))),
-            ];
-            cluster = await GatherAsync(followed, cluster);
+            IEnumerable<string> urls = cluster
+                .Members.Where(member => member.Facts is null)
+                .SelectMany(member => member.ClientUrls);
+            cluster = await GatherAsync(Follow(gatherer!, urls, cluster.ClusterId), cluster);
         }
 
         if (cluster is { IsOfObserver: true } && visits.Any(visit => visit.Facts.IsStranded))
@@ -114,6 +108,40 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
             ],
         };
 
+    /// <summary>
+    /// Asks the other members that an endpoint without data has listed. Such an endpoint, for example one whose directory
+    /// was emptied, cannot gather facts, but it knows where the members of its cluster are.
+    /// </summary>
+    private async Task<ClusterReport?> GatherFromListedAsync()
+    {
+        foreach (Visit visit in visits.Where(one => one.Facts.State == EndpointState.HasNoData))
+        {
+            MemberReport own = visit.Greeting!;
+            ulong clusterId = own.ClusterId == 0 ? own.HeardClusterId : own.ClusterId;
+            IEnumerable<string> urls = own
+                .Members.Where(member => member.Id != own.MemberId)
+                .SelectMany(member => member.ClientUrls);
+            if (clusterId != 0 && await GatherAsync(Follow(visit, urls, $"{clusterId:x}"), null) is { } cluster)
+            {
+                return cluster;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Prepares visits to the URLs that a member has named, where members of its cluster are expected.</summary>
+    private Visit[] Follow(Visit from, IEnumerable<string> urls, string clusterId)
+    {
+        Visit[] more =
+        [
+            .. urls.Where(from.Client.MayFollow)
+                .Select(url => new Visit(from.Client.At([url], wait)) { ExpectedClusterId = clusterId }),
+        ];
+        followed.AddRange(more);
+        return more;
+    }
+
     private async Task<ClusterReport?> GatherAsync(Visit[] asked, ClusterReport? cluster)
     {
         await foreach (Task<Visit> greeting in Task.WhenEach(asked.Select(GreetAsync)))
@@ -139,10 +167,9 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
 
     private static bool Adds(Visit visit, ClusterReport? known) =>
         known is null
-        || (
-            known.ClusterId == visit.Facts.ClusterId
-            && known.Members.Any(member => member.Id == visit.MemberId && member.Facts is null)
-        );
+            ? visit.ExpectedClusterId is null || visit.ExpectedClusterId == visit.Facts.ClusterId
+            : known.ClusterId == visit.Facts.ClusterId
+                && known.Members.Any(member => member.Id == $"{visit.Greeting!.MemberId:x}" && member.Facts is null);
 
     private async Task<Visit> GreetAsync(Visit visit)
     {
@@ -151,7 +178,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
             // Allow extra time. A node checks passwords after all its other work, so a login at a busy node takes
             // seconds, although the node is not down.
             MemberReport greeting = await ReportCalls.ReadAsync(visit.Client, wait + Slack);
-            visit.MemberId = $"{greeting.MemberId:x}";
+            visit.Greeting = greeting;
             visit.Facts = new EndpointReport(
                 visit.Facts.Address,
                 greeting is { AppliedIndex: > 0, Role: not "learner" }
@@ -226,7 +253,10 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
 
         public EndpointReport Facts { get; set; } = new(client.Endpoints[0], EndpointState.Down);
 
-        public string? MemberId { get; set; }
+        /// <summary>The cluster of the member that has named this address, or null if the user has named it.</summary>
+        public string? ExpectedClusterId { get; init; }
+
+        public MemberReport? Greeting { get; set; }
 
         public CommandException? Refusal { get; set; }
     }

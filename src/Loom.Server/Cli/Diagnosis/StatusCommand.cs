@@ -73,7 +73,7 @@ internal static class StatusCommand
 
         // In the plain form the heading comes after the rows, because scripts read the rows from the first line on.
         string[] headline = summary.Severity == Severity.Note ? [] : [summary.Headline];
-        string[] heading = [.. headline, ClusterLine(newest, rows), ReachLine(newest)];
+        string[] heading = [.. headline, ClusterLine(newest, rows), ReachLine(survey.WithHistory)];
         if (session.Data.Mode == OutputMode.Table)
         {
             Array.ForEach(heading, session.Data.Line);
@@ -168,8 +168,11 @@ internal static class StatusCommand
     private static string ReachLine(MemberReport newest)
     {
         string copy = newest.CopyOf is { } original ? $"a copy of the cluster {original}; " : "";
-        string history = newest.HistorySince is { } since
-            ? $"history reaches back to {since.UtcDateTime:s}Z (revision {Math.Max(1, newest.CompactRevision)})"
+        string history =
+            newest.HistorySince is { } since
+                ? $"history reaches back to {since.UtcDateTime:s}Z (revision {Math.Max(1, newest.CompactRevision)})"
+            : newest is { AppliedIndex: 0, HeardClusterId: not 0 }
+                ? "history is unknown, because no member that responded has data"
             : "history has no write yet";
         string archive = newest.ArchivedFrom is { } from
             ? $"; the archive reaches back to {ArchiveErrors.Text(from)}"
@@ -222,9 +225,9 @@ internal static class StatusCommand
             summary.CanLoseDatacenter,
             newest.SizeInUseBytes,
             newest.QuotaBytes,
-            newest.HistorySince,
-            newest.ArchivedFrom,
-            newest.CopyOf,
+            survey.WithHistory.HistorySince,
+            survey.WithHistory.ArchivedFrom,
+            survey.WithHistory.CopyOf,
             survey.Responses.Select(own => own.FeatureLevel).DefaultIfEmpty().Max(),
             newest.ReadLeaseMilliseconds,
             survey.Responses.Sum(own => own.Observers),

@@ -22,6 +22,10 @@ internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long 
 
     public MemberReport[] Responses => [.. Rows.Select(row => row.Own).OfType<MemberReport>()];
 
+    /// <summary>The report that says how far the history reaches. An emptied member has none, so another one says it.</summary>
+    public MemberReport WithHistory =>
+        Newest.AppliedIndex > 0 ? Newest : Responses.MaxBy(own => own.AppliedIndex) ?? Newest;
+
     public bool HasQuorum => Responses.Any(own => own.HasLeader);
 
     /// <summary>The leader's own report, or null if it gave none.</summary>
