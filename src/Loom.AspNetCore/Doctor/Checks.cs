@@ -469,8 +469,8 @@ internal static class Checks
     public static readonly Check DatacenterUnknown = Add(
         "datacenter-unknown",
         "A preferred datacenter has no member",
-        "The leader should stand in a datacenter that the cluster does not have. The name is probably mistyped.",
-        "Correct the list: loom config set preferred-datacenters NAME,NAME."
+        "The leader should stand in a datacenter that the cluster does not have. Its members have yet to be added, as after a recovery or a restore, or the name is mistyped.",
+        "If the datacenter should have members, keep the setting and add them: loom member add NAME --datacenter DATACENTER --peer-urls URL (docs/operate/change-members.md). Only if the name is mistyped or the datacenter is given up, change the list: loom config set preferred-datacenters NAME,NAME."
     );
 
     public static readonly Check TooFewVoters = Add(

@@ -19,6 +19,6 @@ internal static class PreferredDatacenterCheck
         // A joining member replays the log from its start, so a configuration that lacks it may be an old one.
         return unknown.Length == 0 || cluster.Members.All(member => member.Name != options.Name)
             ? null
-            : $"The leader is to stand in {string.Join(", ", unknown)} (loom config get preferred-datacenters), and no member is there. The members are in {string.Join(", ", places.Order(StringComparer.Ordinal))}.";
+            : $"The leader is to stand in {string.Join(", ", unknown)} (loom config get preferred-datacenters), and no member is there. The members are in {string.Join(", ", places.Order(StringComparer.Ordinal))}. Add the missing members, or correct the name if it is mistyped.";
     }
 }

@@ -43,6 +43,35 @@ internal sealed class SilentFaultsTests
         await cluster.LoomAsync("status");
     }
 
+    /// <summary>This is the state after a recovery on the small third voter of two datacenters.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_first_advice_for_preferred_datacenters_without_members_keeps_the_setting()
+    {
+        using ProcessCluster cluster = new(["south@south"]);
+        cluster.Start("south", ["--preferred-datacenters", "east,west"]);
+        DoctorRun alone = await cluster.DoctorUntilAsync(run => run.Names("datacenter-unknown south"));
+        string advice = alone.Run.Output.Split("keep the setting and add them: loom ")[1].Split(" (")[0];
+
+        foreach (string place in (string[])["east", "west"])
+        {
+            string url = $"http://127.0.0.1:{FreePorts.Take()}";
+            await cluster.LoomAsync(
+                advice.Replace("NAME", place + "1").Replace("DATACENTER", place).Replace("URL", url).Split(' ')
+            );
+        }
+
+        await cluster.DoctorUntilAsync(run => run.Examined == 1 && !run.Names("datacenter-unknown south"));
+        CommandRun setting = await CommandRun.OfAsync(
+            "config",
+            "get",
+            "preferred-datacenters",
+            "--endpoints",
+            cluster["south"].Endpoint
+        );
+        Assert.That(setting.Output, Does.Contain("east,west"));
+    }
+
     [Test]
     public async Task A_disk_without_inodes_is_full()
     {
