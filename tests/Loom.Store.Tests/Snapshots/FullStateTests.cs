@@ -37,6 +37,22 @@ internal sealed class FullStateTests
         Assert.That(bytes, Is.LessThan(CheckpointFile.MaxBytes - SpareBytes));
     }
 
+    [Test]
+    public void Ten_thousand_users_fit_with_a_role_of_ten_permissions_each()
+    {
+        string[] names = [.. Enumerable.Range(0, 10_000).Select(number => $"service-{number:d4}")];
+        AuthUser[] users = [.. names.Select(name => new AuthUser(name, new byte[60], true, 1, [name]))];
+        AuthRole[] roles =
+        [
+            .. names.Select(name => new AuthRole(name, [.. Enumerable.Range(0, 10).Select(map => Of(name, map))])),
+        ];
+
+        Assert.That(new AuthState(false, 1, 0, users, roles).IsWithinLimits);
+
+        static Permission Of(string name, int map) =>
+            new(PermissionKind.ReadWrite, KeyRange.Prefix($"{name}/orders-{map}/"));
+    }
+
     private static string LongName(int number) => $"{number}".PadLeft(AuthLimits.MaxNameBytes, '0');
 
     private static AlarmTable FullAlarms() =>
