@@ -3,7 +3,9 @@ back under other addresses, or upgraded.
 
 A change is asked for at members that may be cut off or dead, so it is asked for again until one answers. The list of
 members is changed in place: who is in it must be healthy at the end, and hold what the others hold."""
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 LEAST = 3
 
@@ -41,13 +43,40 @@ class Members:
         self.lab.start(new, self.joining); self.names.append(new)
         return new
 
+    def lists(self, tool, host, name):
+        """Whether TOOL's list of members at HOST shows NAME, or None if it gives no list."""
+        # Many of these run at once, and must leave processor time for the members and the removal.
+        answer = self.run(["nice", tool, "member", "list", "--endpoints", self.endpoint(host), "--command-timeout", "2s"], 8)
+        if answer is None or answer.returncode != 0: return None
+        return (f"\t{name}\t" if tool == "loom" else f", {name}, ") in answer.stdout
+
     def shrink(self, rng):
-        """A member leaves, and its disk is given up. Returns its name, or None where too few would be left."""
+        """A member leaves, and its disk is given up. Returns its name, or None where too few would be left.
+
+        As a hasty operator would, it kills the member as soon as any tool at any member no longer lists it, even
+        while the command still runs."""
         if len(self.names) <= LEAST: return None
-        gone = rng.choice(self.names)
-        self.ask("remove", gone)
-        self.names.remove(gone)
-        self.lab.kill(gone)
+        gone = rng.choice(self.names); unlisted, over = threading.Event(), threading.Event()
+
+        def watch(tool, host):
+            while not over.is_set():
+                if self.lists(tool, host, gone) is False: unlisted.set(); return
+                over.wait(0.02)
+
+        views = [(tool, host) for host in self.names if self.lab.alive(host) for tool in ("loom", "etcdctl")]
+        with ThreadPoolExecutor(len(views) + 1) as pool:
+            # A member that is behind may not have learned of it yet. Its list says nothing about the removal.
+            listed = list(pool.map(lambda view: self.lists(*view, gone), views))
+            watchers = [pool.submit(watch, *view) for view, shows in zip(views, listed) if shows]
+            removal = pool.submit(self.ask, "remove", gone, "--accept-risk", "the laboratory shrinks one by one")
+            try:
+                while not unlisted.wait(0.005) and not removal.done(): pass
+                if not unlisted.is_set(): removal.result()
+                when = "after the command" if removal.done() else "while the command ran"
+                self.lab.kill(gone); self.names.remove(gone)
+            finally: over.set()
+        for task in (removal, *watchers): task.result()
+        print(f"{gone} was killed {when}; {len(watchers)} lists were watched", flush=True)
         return gone
 
     def move(self, rng):

@@ -14,8 +14,16 @@ namespace Loom.Raft.Replica;
 /// </remarks>
 internal sealed class VoterProbe(ReplicaOptions options, RaftCore core, ConsensusDriver consensus, IReplicaLog log)
 {
+    /// <summary>The max number of entries that are remembered. A request whose entry is forgotten uses a later one.</summary>
+    private const int MaxProbes = 256;
+
     private readonly List<PeerView> peers = [];
-    private (long Term, long At, long Index) probe = (-1, 0, 0);
+
+    /// <summary>
+    /// The empty entries, oldest first. Each request waits for the first one since it was asked. If all waited for the
+    /// newest, requests that arrive faster than the voters flush would hold each other up without end.
+    /// </summary>
+    private readonly List<Probe> probes = [];
 
     /// <summary>
     /// Returns whether the leader knows which voters can write, so that it can decide on a change of the voters or of
@@ -32,16 +40,11 @@ internal sealed class VoterProbe(ReplicaOptions options, RaftCore core, Consensu
         {
             return true;
         }
-        if (probe.Term != core.Term || probe.At < askedAt)
-        {
-            long before = log.LastIndex;
-            consensus.Step(now, AppendNoOp.Instance);
-            if (log.LastIndex == before)
-            {
-                return false;
-            }
 
-            probe = (core.Term, now, log.LastIndex);
+        Probe? probe = probes.Find(one => one.Term == core.Term && one.At >= askedAt) ?? Append(now);
+        if (probe is null)
+        {
+            return false;
         }
 
         // A member that is missing has an election timeout to show that it is back.
@@ -52,4 +55,25 @@ internal sealed class VoterProbe(ReplicaOptions options, RaftCore core, Consensu
             !voters.Contains(peer.Id) || (peer.IsMissing ? !mayReturn : peer.Match >= probe.Index)
         );
     }
+
+    /// <summary>Appends an empty entry and remembers it. Returns null if the leader cannot append now.</summary>
+    private Probe? Append(long now)
+    {
+        long before = log.LastIndex;
+        consensus.Step(now, AppendNoOp.Instance);
+        if (log.LastIndex == before)
+        {
+            return null;
+        }
+
+        if (probes.Count == MaxProbes)
+        {
+            probes.RemoveAt(0);
+        }
+
+        probes.Add(new Probe(core.Term, now, log.LastIndex));
+        return probes[^1];
+    }
+
+    private sealed record Probe(long Term, long At, long Index);
 }

@@ -73,6 +73,29 @@ internal sealed class ChangingMembersTests
         );
     }
 
+    /// <summary>E12. Each request arrives before the voters have flushed the empty entry for the previous one.</summary>
+    [Test]
+    public void Repeated_requests_do_not_hold_up_the_first_one()
+    {
+        ReplicaCluster cluster = new(5);
+        ReplicaNode leader = cluster.WaitForLeader();
+        cluster.Settle(leader);
+        ReplicaNode removed = cluster.Nodes.First(n => n != leader);
+        foreach (ReplicaNode node in cluster.Nodes)
+        {
+            node.FlushMilliseconds = 100;
+        }
+
+        for (int repeat = 0; repeat < 50; repeat++)
+        {
+            Remove(cluster, leader, removed);
+            cluster.Run(40);
+        }
+
+        Assert.That(leader.Replica.Core.Configuration.Find(removed.Id), Is.Null);
+        Assert.That(leader.Changes.Any(change => change.Outcome.Succeeded));
+    }
+
     private static void Remove(ReplicaCluster cluster, ReplicaNode caller, params ReplicaNode[] removed)
     {
         MembershipChange change = new([.. removed.Select(n => MemberStep.Remove(n.Id))]) { AcceptRisk = "a test" };
