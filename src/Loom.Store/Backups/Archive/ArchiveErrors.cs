@@ -50,7 +50,12 @@ internal static class ArchiveErrors
     private static string StartAdvice(string path, IEnumerable<ulong> clusters)
     {
         string ids = string.Join(',', clusters.Select(id => $"{id:x}"));
-        return $"start each voter without data, and with --restore-from {ShellWord.Of(path)} --replaces {ids} (an application sets LoomOptions.RestoreFrom and ReplacesCluster instead)";
+        return string.Format(
+            CultureInfo.InvariantCulture,
+            "start each voter without data, and with --restore-from {0} --replaces {1} (an application sets LoomOptions.RestoreFrom and ReplacesCluster instead)",
+            ShellWord.Of(path),
+            ids
+        );
     }
 
     public static LoomException BeforeRestore(string place, ulong earlier) =>
