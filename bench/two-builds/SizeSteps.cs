@@ -24,9 +24,12 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
     public static async Task RunAsync(string root, int port, int records, string[] steps)
     {
         LoomStore store = null!;
+        LoomOptions options = steps is ["observe", ..]
+            ? ObserverOf(root, port)
+            : OptionsOf(root, MemberAt("first", port));
         await MeasureAsync("start", async () =>
         {
-            store = await LoomStore.OpenAsync(OptionsOf(root, MemberAt("first", port)));
+            store = await LoomStore.OpenAsync(options);
             await store.ReadBarrierAsync();
         });
         await using (store)
@@ -54,6 +57,15 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
             RequestTimeout = TimeSpan.FromMinutes(2),
         };
 
+    private static LoomOptions ObserverOf(string root, int port) =>
+        new()
+        {
+            Name = "observer",
+            DataDirectory = $"{root}/observer",
+            Seeds = [$"http://127.0.0.1:{port}"],
+            RequestTimeout = TimeSpan.FromMinutes(10),
+        };
+
     private static void Print(string name, double number) =>
         Console.WriteLine(FormattableString.Invariant($"{name}: {number}"));
 
@@ -77,6 +89,8 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
         {
             "load" => LoadAsync(accounts),
             "load-plain" => LoadAsync(new(store, "accounts")),
+            "load-ttl" => GrowthAsync(records, LoadWithTtlAsync),
+            "garbage" => Task.Run(MakeGarbage),
             "update" => GrowthAsync(records, UpdateAsync),
             "tags" => ChangeDatesAsync(),
             "idle" => PutBesideAsync(() => Task.Delay(TimeSpan.FromSeconds(15))),
@@ -87,6 +101,8 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
             "query" => QueryAsync(),
             "backup" => BackUpAsync(),
             "join" => JoinAsync(port),
+            "observe" => CountAsync(),
+            "serve" => Task.Run(Console.ReadLine),
             _ => throw new ArgumentOutOfRangeException(nameof(step), step, "There is no such step."),
         };
 
@@ -112,6 +128,42 @@ internal sealed class SizeSteps(LoomStore store, string root, int records)
 
     private Task LoadAsync(LoomMap<long, BankAccount> map, int first, int count) =>
         map.LoadAsync(Enumerable.Range(first, count).Select(id => BankAccount.Open(id, records)), one => one.Id);
+
+    private Task LoadWithTtlAsync()
+    {
+        const int InCommit = 200;
+        return ForAsync(records / InCommit, callers: 4, commit => store.CommitAsync(t =>
+            {
+                for (int id = commit * InCommit; id < (commit + 1) * InCommit; id++)
+                {
+                    t.Put(accounts, id, BankAccount.Open(id, records), TimeSpan.FromDays(1));
+                }
+            }));
+    }
+
+    /// <summary>Plays an application that allocates 4 GB. A cache of 40 MB and some large buffers live for a while.</summary>
+    private static void MakeGarbage()
+    {
+        const int Requests = 2_000_000;
+        byte[][] cache = new byte[40_000][];
+        long before = Environment.WorkingSet;
+        long most = before;
+        TimeSpan paused = GC.GetTotalPauseDuration();
+        for (int i = 0; i < Requests; i++)
+        {
+            cache[i % 10 == 0 ? i / 10 % cache.Length : 0] = new byte[1000];
+            if (i % 200 == 0)
+            {
+                cache[1] = new byte[200_000];
+                Array.Fill(cache[1], (byte)1);
+                most = Math.Max(most, Environment.WorkingSet);
+            }
+        }
+
+        Print("process before, MiB", before / MiB);
+        Print("process at most, MiB", most / MiB);
+        Print("pauses of the collector, s", (GC.GetTotalPauseDuration() - paused).TotalSeconds);
+    }
 
     /// <summary>Changes each balance once, in a scattered order.</summary>
     private Task UpdateAsync()

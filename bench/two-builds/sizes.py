@@ -18,6 +18,8 @@ CASES = {
     "tags": ["tags"],
     "build": ["load-plain idle build drop"],
     "full": ["fill count", "count"],
+    "ttl": ["load-ttl"],
+    "garbage": ["load", "garbage"],
     "large": ["load", "query backup join"],
 }
 # The heap that .NET takes in a container of 1 GiB.

@@ -80,6 +80,14 @@ internal static class KeyPart
         };
     }
 
+    /// <summary>Returns what <see cref="Write"/> makes of an integer that is not negative, in UTF-8.</summary>
+    public static byte[] WriteUnsigned(ulong number)
+    {
+        byte[] digits = new byte[20];
+        _ = number.TryFormat(digits, out _, "d20", Invariant);
+        return digits;
+    }
+
     public static object Read(Type type, string text) =>
         type switch
         {

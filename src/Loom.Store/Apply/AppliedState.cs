@@ -302,7 +302,7 @@ internal sealed class AppliedState
 
         foreach (EntryChange entry in changes.Added)
         {
-            entry.Index.Entries!.Add(entry.Value.Span, entry.Id.Span, new(Revision));
+            entry.Index.Entries!.Add(entry.Value.Span, entry.Id.Span, Revision);
             writtenBytes += entry.Bytes;
         }
 

@@ -30,13 +30,16 @@ internal sealed class EntryArena
     public long EntryBytes { get; set; }
 
     /// <summary>
-    /// The memory that the same entries may take after a restart, or after deletes. Both can turn full leaves into twice as
-    /// many half-empty ones, each with its own objects and first key.
+    /// The memory that the same entries may take on another replica, or after deletes. Full leaves here can be twice as
+    /// many half-empty ones there, each with its own objects and first key.
     /// </summary>
     public long WorstCaseBytes => Math.Max(Bytes, 3 * EntryBytes);
 
-    /// <summary>The buffer in which the writer encodes the next content of a leaf.</summary>
+    /// <summary>The buffer in which the writer encodes the entries that it puts into a leaf.</summary>
     public ArrayBufferWriter<byte> Draft { get; } = new();
+
+    /// <summary>The buffer in which the writer joins the key of an entry.</summary>
+    public ArrayBufferWriter<byte> Key { get; } = new();
 
     /// <inheritdoc cref="KeyIndexReaders.Enter"/>
     public ref long Enter() => ref readers.Enter(Volatile.Read(ref published));

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using Loom.Core.Model;
 
 namespace Loom.Store.Mvcc;
@@ -16,6 +17,9 @@ internal sealed class EntryLeaf : EntryNode
 {
     /// <summary>The size beyond which a leaf is split, unless it has only one entry.</summary>
     public const int FullBytes = 1024;
+
+    /// <summary>The size up to which leaves are joined or loaded. It leaves room, so that the next entry does not split them.</summary>
+    public const int RoomyBytes = FullBytes * 7 / 8;
 
     /// <summary>About the bytes that the objects of a leaf take, with its place in its parent.</summary>
     private const int OverheadBytes = 160;
@@ -39,38 +43,55 @@ internal sealed class EntryLeaf : EntryNode
         to.Advance(room.Length - rest.Length);
     }
 
-    public void Assign(ReadOnlySpan<byte> entries)
+    public void Assign(ReadOnlySpan<byte> entries) => Assign([], entries, []);
+
+    /// <summary>Makes three parts the content of this leaf. The outer two may be the start and the end of its present content.</summary>
+    public void Assign(ReadOnlySpan<byte> before, ReadOnlySpan<byte> middle, ReadOnlySpan<byte> behind)
     {
-        int capacity = Math.Max(FullBytes, entries.Length);
+        length = before.Length + middle.Length + behind.Length;
+        int capacity = Math.Max(FullBytes, length);
         if (buffer.Length != capacity)
         {
             buffer = new byte[capacity];
         }
 
-        entries.CopyTo(buffer);
-        length = entries.Length;
+        // The end moves first, because the middle may take its place.
+        behind.CopyTo(buffer.AsSpan(length - behind.Length));
+        middle.CopyTo(buffer.AsSpan(before.Length));
+        before.CopyTo(buffer);
     }
 
     public override EntrySummary Summarize()
     {
         EntrySummary summary = EntrySummary.Empty;
-        for (EntryReader entry = new(Entries); entry.MoveNext(); )
+        for (ReadOnlySpan<byte> rest = Entries; !rest.IsEmpty; )
         {
-            summary = summary.With(entry.Life);
+            Varint.Skip(ref rest);
+            rest = rest[ZeroRuns.SizeOf(rest)..];
+            summary = summary.With(EntryReader.TakeLife(ref rest));
         }
 
         return summary;
     }
 }
 
-/// <summary>Decodes the entries of a leaf in order. A thread may use only one reader at a time.</summary>
-internal ref struct EntryReader(ReadOnlySpan<byte> entries)
+/// <summary>Decodes the entries of a leaf in order.</summary>
+/// <param name="entries">The encoded entries.</param>
+/// <param name="buffer">Receives each key. It must start with the bytes that the first entry shares with the one before.</param>
+internal ref struct EntryReader(ReadOnlySpan<byte> entries, Span<byte> buffer)
 {
     [ThreadStatic]
     private static byte[]? keyBuffer;
 
-    private readonly Span<byte> key = keyBuffer ??= new byte[OperationLimits.MaxKeyBytes];
+    private readonly Span<byte> key = buffer;
     private int keyLength;
+
+    /// <summary>Starts at the first entry of a leaf. A thread may use only one such reader at a time.</summary>
+    public EntryReader(ReadOnlySpan<byte> entries)
+        : this(entries, BufferOfThread) { }
+
+    /// <summary>Room for the longest key.</summary>
+    public static byte[] BufferOfThread => keyBuffer ??= new byte[OperationLimits.MaxKeyBytes];
 
     public readonly ReadOnlySpan<byte> Key => key[..keyLength];
 
@@ -82,6 +103,15 @@ internal ref struct EntryReader(ReadOnlySpan<byte> entries)
     /// <summary>The encoded entries behind the current one.</summary>
     public ReadOnlySpan<byte> Rest { get; private set; } = entries;
 
+    /// <summary>Decodes the birth and the death that follow a key, and moves <paramref name="rest"/> past them.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static EntryLife TakeLife(ref ReadOnlySpan<byte> rest)
+    {
+        long birth = (long)Varint.Take(ref rest);
+        long age = (long)Varint.Take(ref rest);
+        return new(birth, age == 0 ? EntryLife.Never : birth + age);
+    }
+
     public bool MoveNext()
     {
         ReadOnlySpan<byte> rest = Rest;
@@ -92,32 +122,8 @@ internal ref struct EntryReader(ReadOnlySpan<byte> entries)
 
         Shared = (int)Varint.Take(ref rest);
         keyLength = Shared + ZeroRuns.Take(ref rest, key[Shared..]);
-        ReadLife(rest);
-        return true;
-    }
-
-    /// <summary>
-    /// Passes the next entry if it shares more than <paramref name="common"/> bytes with the current one. Both then compare
-    /// alike with a key that has just that many bytes in common with the current one, so a search need not decode it.
-    /// </summary>
-    /// <remarks>It sets <see cref="Life"/> but not <see cref="Key"/>. Repeat it until it fails before the next <see cref="MoveNext"/>.</remarks>
-    public bool TrySkip(int common)
-    {
-        ReadOnlySpan<byte> rest = Rest;
-        if (rest.IsEmpty || (int)Varint.Take(ref rest) <= common)
-        {
-            return false;
-        }
-
-        ReadLife(rest[ZeroRuns.SizeOf(rest)..]);
-        return true;
-    }
-
-    private void ReadLife(ReadOnlySpan<byte> rest)
-    {
-        long birth = (long)Varint.Take(ref rest);
-        long age = (long)Varint.Take(ref rest);
-        Life = new(birth, age == 0 ? EntryLife.Never : birth + age);
+        Life = TakeLife(ref rest);
         Rest = rest;
+        return true;
     }
 }

@@ -26,6 +26,9 @@ internal readonly record struct EntrySummary(long Live, long NewestBirth, long L
     public EntrySummary With(EntryLife life) =>
         Plus(life.IsLive ? new(1, life.Birth, life.Birth, EntryLife.Never) : new(0, 0, life.Death, life.Death));
 
+    /// <summary>Returns the summary after a live entry has ended, which was not the only one with the newest birth.</summary>
+    public EntrySummary WithEnd(long death) => Plus(new(-1, 0, death, death));
+
     public EntrySummary Plus(in EntrySummary other) =>
         new(
             Live + other.Live,

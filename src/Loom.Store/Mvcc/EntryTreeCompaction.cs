@@ -5,9 +5,6 @@ namespace Loom.Store.Mvcc;
 // This part removes the entries that no readable revision has any more, and joins the leaves that have become small.
 internal sealed partial class EntryTree
 {
-    /// <summary>Two leaves are joined up to this size. It leaves room, so that the next entry does not split them.</summary>
-    private const int JoinedBytes = EntryLeaf.FullBytes * 7 / 8;
-
     /// <summary>Trims one leaf that has entries which ended at or before a revision. Returns false if there is none.</summary>
     public bool TryTrimLeaf(long revision)
     {
@@ -77,7 +74,7 @@ internal sealed partial class EntryTree
         if (
             left < 0
             || branch.Span[left..] is not [{ Node: EntryLeaf first }, { Node: EntryLeaf second }, ..]
-            || first.Entries.Length + second.Entries.Length > JoinedBytes
+            || first.Entries.Length + second.Entries.Length > EntryLeaf.RoomyBytes
         )
         {
             return;

@@ -14,11 +14,11 @@ internal sealed partial class EntryTree
     /// <summary>The size of its encoded entries.</summary>
     public long EntryBytes { get; private set; }
 
-    /// <summary>Adds an entry. If it is live, the key must have no other live entry.</summary>
-    public void Add(ReadOnlySpan<byte> key, EntryLife life) => Change(key, life, isNew: true);
+    /// <summary>Adds a live entry for a key that has none.</summary>
+    public void Add(ReadOnlySpan<byte> key, long revision) => Change(key, new(revision));
 
     /// <summary>Ends the live entry of a key at a revision after its birth.</summary>
-    public void End(ReadOnlySpan<byte> key, long revision) => Change(key, new(0, revision), isNew: false);
+    public void End(ReadOnlySpan<byte> key, long revision) => Change(key, new(0, revision));
 
     /// <summary>Shows the changes to readers. Only the <see cref="EntryArena"/> calls it.</summary>
     public void Publish()
@@ -36,40 +36,42 @@ internal sealed partial class EntryTree
         }
     }
 
-    private void Change(ReadOnlySpan<byte> key, EntryLife life, bool isNew)
+    private void Change(ReadOnlySpan<byte> key, EntryLife life)
     {
         NoteChange();
-        if (Change(ref top, key, life, isNew, isRightmost: true) is { } right)
+        if (Change(ref top, key, life, isRightmost: true) is { } right)
         {
             EntryBranch grown = new() { Generation = arena.Building, Children = { top, right } };
             top = new(grown, [], grown.Summarize());
         }
     }
 
-    /// <summary>Changes a subtree. If that splits it, the result is its new right neighbour.</summary>
-    private EntrySubtree? Change(
-        ref EntrySubtree subtree,
-        ReadOnlySpan<byte> key,
-        EntryLife life,
-        bool isNew,
-        bool isRightmost
-    )
+    /// <summary>Adds an entry to a subtree if its life is live, or else ends one. After a split, it returns the new right neighbour.</summary>
+    private EntrySubtree? Change(ref EntrySubtree subtree, ReadOnlySpan<byte> key, EntryLife life, bool isRightmost)
     {
         if (subtree.Node is EntryLeaf)
         {
-            return isNew ? Insert(ref subtree, key, life, isRightmost) : SetDeath(ref subtree, key, life.Death);
+            return life.IsLive ? Insert(ref subtree, key, life, isRightmost) : SetDeath(ref subtree, key, life.Death);
         }
 
         EntryBranch branch = arena.Own((EntryBranch)subtree.Node);
         int child = branch.ChildOf(key, isLast: true);
+        long newestBefore = branch.Span[child].Summary.NewestBirth;
         isRightmost &= child == branch.Children.Count - 1;
-        if (Change(ref branch.Span[child], key, life, isNew, isRightmost) is { } added)
+        EntrySubtree? added = Change(ref branch.Span[child], key, life, isRightmost);
+        bool mayHaveEndedNewest =
+            newestBefore == subtree.Summary.NewestBirth && branch.Span[child].Summary.NewestBirth < newestBefore;
+        if (added is not null)
         {
-            branch.Children.Insert(child + 1, added);
+            branch.Children.Insert(child + 1, added.Value);
         }
 
+        // Summing up all children is needed only after a split, or if the entry with the newest birth may have ended.
         EntrySubtree? right = branch.Children.Count == EntryBranch.Width ? Split(branch) : null;
-        EntrySummary summary = isNew && right is null ? subtree.Summary.With(life) : branch.Summarize();
+        EntrySummary summary =
+            right is not null || mayHaveEndedNewest ? branch.Summarize()
+            : life.IsLive ? subtree.Summary.With(life)
+            : subtree.Summary.WithEnd(life.Death);
         subtree = new(branch, subtree.Separator, summary);
         return right;
     }
@@ -90,78 +92,44 @@ internal sealed partial class EntryTree
     private EntrySubtree? Insert(ref EntrySubtree leaf, ReadOnlySpan<byte> key, EntryLife life, bool isRightmost)
     {
         ReadOnlySpan<byte> entries = ((EntryLeaf)leaf.Node).Entries;
-        EntryReader next = new(entries);
-        int offset = 0;
-        int shared = 0;
-        while (next.MoveNext())
-        {
-            int common = next.Key.CommonPrefixLength(key);
-            int order = ByteAt(next.Key, common) - ByteAt(key, common);
-            if (order > 0 || (order == 0 && !life.IsLive))
-            {
-                break;
-            }
+        EntryPlace place = EntryPlace.Find(entries, key);
+        ArrayBufferWriter<byte> draft = BeginDraft([]);
+        EntryLeaf.Write(draft, key, place.Shared, life);
 
-            while (next.TrySkip(common))
-            {
-                // This entry is before the new one too.
-            }
-
-            shared = common;
-            offset = entries.Length - next.Rest.Length;
-        }
-
-        ArrayBufferWriter<byte> draft = BeginDraft(entries[..offset]);
-        EntryLeaf.Write(draft, key, shared, life);
-        bool isAtEnd = offset == entries.Length;
+        // The next key may share more with the new one than it did with its old neighbour.
+        EntryReader next = ReaderAt(entries[place.Start..], key);
+        bool isAtEnd = !next.MoveNext();
         if (!isAtEnd)
         {
-            // The next key may share more with the new one than it did with its old neighbour.
             EntryLeaf.Write(draft, next.Key, next.Key.CommonPrefixLength(key), next.Life);
-            draft.Write(next.Rest);
         }
 
         // Ascending keys, such as dates, would leave each leaf half empty for ever after an even split.
-        int splitAt = isAtEnd && isRightmost ? offset : draft.WrittenCount / 2;
-        return StoreDraft(ref leaf, leaf.Summary.With(life), splitAt);
+        int splitAt = isAtEnd && isRightmost ? place.Start : (place.Start + draft.WrittenCount + next.Rest.Length) / 2;
+        return Splice(ref leaf, entries[..place.Start], next.Rest, leaf.Summary.With(life), splitAt);
     }
-
-    /// <summary>Returns a byte of a key, or -1 behind its end, where it sorts before all longer keys.</summary>
-    private static int ByteAt(ReadOnlySpan<byte> key, int position) => position < key.Length ? key[position] : -1;
 
     private EntrySubtree? SetDeath(ref EntrySubtree leaf, ReadOnlySpan<byte> key, long death)
     {
         ReadOnlySpan<byte> entries = ((EntryLeaf)leaf.Node).Entries;
-        EntrySummary summary = EntrySummary.Empty;
-        int offset = 0;
-        for (EntryReader entry = new(entries); entry.MoveNext(); offset = entries.Length - entry.Rest.Length)
+        EntryPlace place = EntryPlace.Find(entries, key);
+        if (!place.IsLive)
         {
-            EntryLife life = entry.Life;
-            if (life.IsLive && entry.Key.SequenceEqual(key))
-            {
-                life = life with { Death = death };
-                ArrayBufferWriter<byte> draft = BeginDraft(entries[..offset]);
-                EntryLeaf.Write(draft, key, entry.Shared, life);
-                draft.Write(entry.Rest);
-                if (life.Birth < leaf.Summary.NewestBirth)
-                {
-                    // The newest birth stays, so the rest of the leaf need not be read.
-                    summary = leaf.Summary.With(life) with { Live = leaf.Summary.Live - 1 };
-                    break;
-                }
-            }
-
-            summary = summary.With(life);
-            int common = entry.Key.CommonPrefixLength(key);
-            while (entry.TrySkip(common))
-            {
-                summary = summary.With(entry.Life);
-            }
+            throw new InvalidOperationException("an index lacks an entry that the tail of a record names");
         }
 
-        return summary.Live == leaf.Summary.Live - 1
-            ? StoreDraft(ref leaf, summary, splitAt: entries.Length / 2)
-            : throw new InvalidOperationException("an index lacks an entry that the tail of a record names");
+        EntryReader entry = ReaderAt(entries[place.Start..], key);
+        _ = entry.MoveNext();
+        EntryLeaf.Write(BeginDraft([]), key, entry.Shared, entry.Life with { Death = death });
+        EntrySummary? summary = entry.Life.Birth < leaf.Summary.NewestBirth ? leaf.Summary.WithEnd(death) : null;
+        return Splice(ref leaf, entries[..place.Start], entry.Rest, summary, splitAt: entries.Length / 2);
+    }
+
+    /// <summary>Returns a reader that starts at the place of a key. What the entry there shares with its neighbour, the key has too.</summary>
+    private static EntryReader ReaderAt(ReadOnlySpan<byte> entries, scoped ReadOnlySpan<byte> key)
+    {
+        key.CopyTo(EntryReader.BufferOfThread);
+        return new(entries);
     }
 
     private ArrayBufferWriter<byte> BeginDraft(ReadOnlySpan<byte> first)
@@ -171,13 +139,32 @@ internal sealed partial class EntryTree
         return arena.Draft;
     }
 
-    /// <summary>Makes the draft the content of a leaf. If it is too large, the result is a leaf with its second part.</summary>
-    private EntrySubtree? StoreDraft(ref EntrySubtree leaf, EntrySummary summary, int splitAt)
+    /// <summary>Puts the draft between two parts of a leaf. If that is too large, the result is a leaf with its second part.</summary>
+    /// <param name="leaf">The leaf.</param>
+    /// <param name="before">The start of its entries, which stays.</param>
+    /// <param name="behind">The end of its entries, which stays.</param>
+    /// <param name="summary">The summary of the new content, or null if it must be computed.</param>
+    /// <param name="splitAt">About the offset in the new content at which to split it.</param>
+    private EntrySubtree? Splice(
+        ref EntrySubtree leaf,
+        ReadOnlySpan<byte> before,
+        ReadOnlySpan<byte> behind,
+        EntrySummary? summary,
+        int splitAt
+    )
     {
-        ReadOnlySpan<byte> entries = arena.Draft.WrittenSpan;
-        EntrySubtree? right = entries.Length > EntryLeaf.FullBytes ? CutOff(ref entries, splitAt) : null;
-        EntryLeaf own = Fill((EntryLeaf)leaf.Node, entries);
-        leaf = new(own, leaf.Separator, right is null ? summary : own.Summarize());
+        ReadOnlySpan<byte> middle = arena.Draft.WrittenSpan;
+        if (before.Length + middle.Length + behind.Length <= EntryLeaf.FullBytes)
+        {
+            EntryLeaf changed = Fill((EntryLeaf)leaf.Node, middle, before, behind);
+            leaf = new(changed, leaf.Separator, summary ?? changed.Summarize());
+            return null;
+        }
+
+        ReadOnlySpan<byte> entries = (byte[])[.. before, .. middle, .. behind];
+        EntrySubtree? right = CutOff(ref entries, splitAt);
+        EntryLeaf left = Fill((EntryLeaf)leaf.Node, entries);
+        leaf = new(left, leaf.Separator, left.Summarize());
         return right;
     }
 
@@ -208,13 +195,18 @@ internal sealed partial class EntryTree
         return null;
     }
 
-    /// <summary>Returns a leaf with these entries, to be used in place of <paramref name="old"/>.</summary>
-    private EntryLeaf Fill(EntryLeaf old, ReadOnlySpan<byte> entries)
+    /// <summary>Returns a leaf to be used in place of <paramref name="old"/>. It has these entries, between two parts of the old ones.</summary>
+    private EntryLeaf Fill(
+        EntryLeaf old,
+        ReadOnlySpan<byte> entries,
+        ReadOnlySpan<byte> before = default,
+        ReadOnlySpan<byte> behind = default
+    )
     {
         AddBytes(-old.MemoryBytes, -old.Entries.Length);
         EntryLeaf own = arena.Replace(old);
-        own.Assign(entries);
-        AddBytes(own.MemoryBytes, entries.Length);
+        own.Assign(before, entries, behind);
+        AddBytes(own.MemoryBytes, own.Entries.Length);
         return own;
     }
 

@@ -10,7 +10,7 @@ internal sealed partial class KeyIndex
     /// Builds an index on one thread. First <see cref="Find"/> collects the keys in any order. Then each is added with
     /// all its versions, in ascending order, or dropped. <see cref="Complete"/> returns the index.
     /// </summary>
-    internal sealed class Loader
+    internal sealed class Loader : INumberedKeys
     {
         // Leave room in every node, or the first random inserts would split all of them.
         private const int Fill = KeyNode.Width * 3 / 4;
@@ -59,13 +59,18 @@ internal sealed partial class KeyIndex
         /// <summary>The newest tails of the new index, which the caller fills.</summary>
         public TailSlab Tails => index.tails;
 
+        /// <inheritdoc cref="KeyIndex.KeyBytes"/>
+        public long KeyBytes => index.KeyBytes;
+
         /// <summary>The secondary indexes of the new index, which the caller fills.</summary>
         public SecondaryIndexes Secondary => index.Secondary;
 
         /// <inheritdoc cref="EntrySlab.TailOf"/>
         public ref int TailOf(int entry) => ref index.entries.TailOf(entry);
 
-        public ReadOnlySpan<byte> KeyOf(int entry) => index.entries.KeyOf(entry);
+        public ReadOnlySpan<byte> KeyOf(int number) => index.entries.KeyOf(number);
+
+        public int Compare(int x, int y) => KeyOf(x).SequenceCompareTo(KeyOf(y));
 
         /// <summary>
         /// Returns a reference to the stored versions of the key with the number <paramref name="entry"/>. The caller
@@ -79,7 +84,7 @@ internal sealed partial class KeyIndex
         public ReadOnlySpan<int> InKeyOrder()
         {
             Span<int> order = CollectionsMarshal.AsSpan(found);
-            Sort(order, new ulong[order.Length], rounds: 4);
+            KeySort.Run(this, order, new ulong[order.Length]);
             return order;
         }
 
@@ -183,41 +188,6 @@ internal sealed partial class KeyIndex
             index.changed = true;
             index.Publish();
             return index;
-        }
-
-        /// <summary>
-        /// Sorts the numbers of keys in <paramref name="order"/> by the eight bytes that follow the keys' common
-        /// prefix, and then sorts each group of ties in the same way, at most <paramref name="rounds"/> levels deep.
-        /// Comparing two whole keys costs two cache misses, so that is left for the end.
-        /// </summary>
-        private void Sort(Span<int> order, Span<ulong> words, int rounds)
-        {
-            if (rounds == 0 || order.Length < 8)
-            {
-                order.Sort((a, b) => KeyOf(a).SequenceCompareTo(KeyOf(b)));
-                return;
-            }
-
-            int common = int.MaxValue;
-            foreach (int entry in order)
-            {
-                common = Math.Min(common, KeyOf(order[0]).CommonPrefixLength(KeyOf(entry)));
-            }
-
-            for (int i = 0; i < order.Length; i++)
-            {
-                words[i] = KeyBranch.Discriminator(KeyOf(order[i]), common);
-            }
-
-            words.Sort(order);
-            for (int from = 0, count; from < order.Length; from += count)
-            {
-                count = words[from..].IndexOfAnyExcept(words[from]) is > 0 and int run ? run : order.Length - from;
-                if (count > 1)
-                {
-                    Sort(order.Slice(from, count), words.Slice(from, count), rounds - 1);
-                }
-            }
         }
 
         /// <summary>

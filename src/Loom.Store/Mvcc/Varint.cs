@@ -20,6 +20,18 @@ internal static class Varint
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static void Skip(ref ReadOnlySpan<byte> rest)
+    {
+        int last = 0;
+        while (rest[last] >= 0x80)
+        {
+            last++;
+        }
+
+        rest = rest[(last + 1)..];
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Take(ref ReadOnlySpan<byte> rest)
     {
         ulong number = 0;

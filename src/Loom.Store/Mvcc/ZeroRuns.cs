@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Loom.Store.Mvcc;
 
 /// <summary>
@@ -52,7 +54,46 @@ internal static class ZeroRuns
         }
     }
 
+    /// <summary>Compares encoded bytes with the end of a key, without decoding them. The result is negative if they are smaller.</summary>
+    /// <param name="encoded">Starts with the encoded bytes.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="from">The position in the key with which the first byte is compared.</param>
+    /// <param name="matched">The position of the first difference in the key.</param>
+    public static int Compare(ReadOnlySpan<byte> encoded, ReadOnlySpan<byte> key, int from, out int matched)
+    {
+        matched = from;
+        while (true)
+        {
+            int head = (int)Varint.Take(ref encoded);
+            foreach (byte next in encoded[..(head >> 1)])
+            {
+                if (next - ByteAt(key, matched) is not 0 and int order)
+                {
+                    return order;
+                }
+
+                matched++;
+            }
+
+            if ((head & 1) == 0)
+            {
+                return matched - key.Length;
+            }
+
+            for (int end = matched + encoded[head >> 1]; matched < end; matched++)
+            {
+                if ('0' - ByteAt(key, matched) is not 0 and int order)
+                {
+                    return order;
+                }
+            }
+
+            encoded = encoded[((head >> 1) + 1)..];
+        }
+    }
+
     /// <summary>Returns the size of the encoded bytes at the start of <paramref name="encoded"/>, without decoding them.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int SizeOf(ReadOnlySpan<byte> encoded)
     {
         ReadOnlySpan<byte> rest = encoded;
@@ -66,6 +107,9 @@ internal static class ZeroRuns
 
         return encoded.Length - rest.Length;
     }
+
+    /// <summary>Returns a byte of a key, or -1 behind its end, where it sorts before all longer keys.</summary>
+    private static int ByteAt(ReadOnlySpan<byte> key, int position) => position < key.Length ? key[position] : -1;
 
     private static void PutLiteral(ref Span<byte> rest, scoped ReadOnlySpan<byte> literal, bool hasRun)
     {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Loom.Core.Model;
 using Loom.Store.Mvcc;
 
@@ -9,30 +10,44 @@ namespace Loom.Store.State;
 /// revisions that apply has given it, unless its first version is compacted. So no outcome may depend on a birth at or
 /// below the compacted revision (rule X6).
 /// </remarks>
-internal sealed class EntryRebuild(Catalog catalog)
+/// <param name="catalog">The indexes, whose trees are empty.</param>
+/// <param name="sorter">Receives the entries.</param>
+internal sealed class EntryRebuild(Catalog catalog, EntrySorter sorter)
 {
     private readonly List<long> births = [];
     private readonly List<long> nextBirths = [];
     private readonly List<TailValue> values = [];
     private readonly List<TailValue> nextValues = [];
+
+    // The key, and the tails of its versions, to which the lists refer. Millions of keys pass, so none gets an array.
+    private readonly ArrayBufferWriter<byte> keyBytes = new();
+    private ArrayBufferWriter<byte> tail = new();
+    private ArrayBufferWriter<byte> previousTail = new();
+    private MapKeys map = new("");
     private CatalogIndex[] indexes = [];
     private ReadOnlyMemory<byte> id;
 
     /// <summary>Starts with the versions of a record or of a fill key.</summary>
-    public void BeginKey(ReadOnlyMemory<byte> key)
+    public void BeginKey(ReadOnlySpan<byte> key)
     {
-        MapPart part = MapKeys.PartOf(key.Span, out int nameLength);
-        MapKeys map = new(key[..nameLength]);
-        indexes = catalog.Of(map.Name);
-        id = part == MapPart.Fill ? map.IdOfFillKey(key) : map.IdOf(key);
+        MapPart part = MapKeys.PartOf(key, out int nameLength);
+        if (!key[..nameLength].SequenceEqual(map.Name.Span))
+        {
+            map = new(key[..nameLength].ToArray());
+            indexes = catalog.Of(map.Name);
+        }
+
+        ReadOnlyMemory<byte> copy = Refill(keyBytes, key);
+        id = part == MapPart.Fill ? map.IdOfFillKey(copy) : map.IdOf(copy);
     }
 
     /// <summary>Adds the key's next version. Of several versions at one revision, only the last may be added.</summary>
-    public void AddVersion(long revision, byte[] tail)
+    public void AddVersion(long revision, ReadOnlySpan<byte> nextTail)
     {
         nextValues.Clear();
         nextBirths.Clear();
-        indexes.ReadTail(tail, revision, nextValues);
+        (previousTail, tail) = (tail, previousTail);
+        indexes.ReadTail(Refill(tail, nextTail), revision, nextValues);
         foreach (TailValue value in nextValues)
         {
             int kept = values.BinarySearch(value);
@@ -51,6 +66,17 @@ internal sealed class EntryRebuild(Catalog catalog)
         AddEntries(EntryLife.Never);
     }
 
+    /// <summary>Builds the trees, after the last key.</summary>
+    public void Complete() => sorter.Complete();
+
+    private static ReadOnlyMemory<byte> Refill(ArrayBufferWriter<byte> buffer, ReadOnlySpan<byte> bytes)
+    {
+        buffer.ResetWrittenCount();
+        bytes.CopyTo(buffer.GetSpan(bytes.Length));
+        buffer.Advance(bytes.Length);
+        return buffer.WrittenMemory;
+    }
+
     /// <summary>Adds an entry for each value of the previous version that the next one lacks, and forgets the former.</summary>
     private void AddEntries(long death)
     {
@@ -58,7 +84,7 @@ internal sealed class EntryRebuild(Catalog catalog)
         {
             if (nextValues.BinarySearch(values[i]) < 0)
             {
-                indexes.InSlot(values[i].Slot)!.Entries!.Add(values[i].Value.Span, id.Span, new(births[i], death));
+                sorter.Add(indexes.InSlot(values[i].Slot)!, values[i].Value.Span, id.Span, new(births[i], death));
             }
         }
 

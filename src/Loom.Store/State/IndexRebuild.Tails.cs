@@ -9,8 +9,10 @@ internal sealed partial class IndexRebuild
     /// <summary>The history is divided into this many periods, for each of which the size of its tails is counted.</summary>
     private const int Periods = 1024;
 
+    /// <summary>The least memory for the unmerged runs of index entries.</summary>
+    private const long MinRunBytes = 4 << 20;
+
     private readonly long[] tailBytesOfPeriod = new long[Periods];
-    private readonly EntryRebuild entries;
     private TailSlab olderTails = new();
 
     private long PeriodLength => ((revision - compactRevision) / Periods) + 1;
@@ -19,27 +21,31 @@ internal sealed partial class IndexRebuild
     private ReadOnlySpan<byte> TailOf(int id, int change) =>
         change == gathered.Count - 1 ? loader.Tails.Read(loader.TailOf(id)) : olderTails.Read(gathered[change].Tail);
 
+    /// <summary>Starts the rebuild of the index entries. A start has twice the memory of the keys, and its runs get a part of that.</summary>
+    private EntryRebuild BeginEntries() =>
+        new(loader.Secondary.Installed, new(roomBytes: Math.Max(MinRunBytes, loader.KeyBytes / 2)));
+
     /// <summary>Adds the index entries of a key's gathered changes, from the first that is not compacted.</summary>
-    private void AddEntries(int id, int first)
+    private void AddEntries(EntryRebuild entries, int id, int first)
     {
         if (loader.TailOf(id) == TailSlab.None && gathered.TrueForAll(static one => one.Tail == TailSlab.None))
         {
             return;
         }
 
-        entries.BeginKey(KeyOf(id).ToArray());
+        entries.BeginKey(KeyOf(id));
         for (int i = first; i < gathered.Count - 1; i++)
         {
             long replacedAt = gathered[i + 1].Change.Main;
             if (gathered[i].Change.Main < replacedAt)
             {
-                entries.AddVersion(gathered[i].Change.Main, TailOf(id, i).ToArray());
+                entries.AddVersion(gathered[i].Change.Main, TailOf(id, i));
             }
 
             tailBytesOfPeriod[(replacedAt - compactRevision) / PeriodLength] += olderTails.Free(gathered[i].Tail);
         }
 
-        entries.AddVersion(gathered[^1].Change.Main, TailOf(id, gathered.Count - 1).ToArray());
+        entries.AddVersion(gathered[^1].Change.Main, TailOf(id, gathered.Count - 1));
         entries.EndKey();
     }
 

@@ -51,7 +51,6 @@ internal sealed partial class IndexRebuild : IRecordRebuild
         loader = new(header.LiveKeys);
         deletes = new(compactRevision);
         loader.Secondary.Load(header.State.Catalog);
-        entries = new(loader.Secondary.Installed);
 
         // Size the lists in advance, because one that grows by doubling takes up to three times the memory.
         int historyVersions = (int)Math.Clamp(Expected.Records - header.LiveKeys, 0, 1 << 24);
@@ -141,6 +140,7 @@ internal sealed partial class IndexRebuild : IRecordRebuild
         NoteArrivals();
         deletes.Clear();
         List<KeyVersion> versions = [];
+        EntryRebuild entries = BeginEntries();
         ReadOnlySpan<int> order = loader.InKeyOrder();
         for (int place = 0; place < order.Length; place++)
         {
@@ -156,7 +156,11 @@ internal sealed partial class IndexRebuild : IRecordRebuild
             for (int i = Trimmed(); i < gathered.Count; i++)
             {
                 KeyChange change = gathered[i].Change;
-                RequirePieces(change.At, gathered[i].Mark.Bytes, KeyOf(id).Length + TailOf(id, i).Length);
+                if (gathered[i].Mark.Bytes > RecordPieces.MaxWholeBytes && !HasWholeRecords)
+                {
+                    RequirePieces(change.At, gathered[i].Mark.Bytes, KeyOf(id).Length + TailOf(id, i).Length);
+                }
+
                 versions.Add(new KeyVersion(change.At, change.IsDeleted, key.Create, key.Version, gathered[i].Mark));
             }
 
@@ -166,7 +170,7 @@ internal sealed partial class IndexRebuild : IRecordRebuild
                 continue;
             }
 
-            AddEntries(id, first: gathered.Count - versions.Count);
+            AddEntries(entries, id, first: gathered.Count - versions.Count);
             loader.Add(id, CollectionsMarshal.AsSpan(versions));
             Content.Add(CollectionsMarshal.AsSpan(versions));
             if (leaseOfKey.TryGetValue(id, out long lease))
@@ -178,6 +182,7 @@ internal sealed partial class IndexRebuild : IRecordRebuild
         // The record store takes its memory next, while this object is still alive.
         older.Clear();
         older.TrimExcess();
+        entries.Complete();
         Index = loader.Complete();
         ReleaseOlderTails();
         if (Content.Sums != Expected)
@@ -196,15 +201,13 @@ internal sealed partial class IndexRebuild : IRecordRebuild
     }
 
     /// <summary>
-    /// Throws if a needed record lacks one of its pieces. Only records that compaction has dropped may lack some.
+    /// Throws if a needed large record lacks one of its pieces. Only records that compaction has dropped may lack some.
     /// </summary>
     private void RequirePieces(RecordKey at, int bytes, int keyAndTailBytes)
     {
         if (
-            bytes > RecordPieces.MaxWholeBytes
-            && !HasWholeRecords
-            && pieces.GetValueOrDefault(at)
-                != (1 << RecordPieces.Count(bytes - RecordCodec.HeaderBytes - keyAndTailBytes)) - 1
+            pieces.GetValueOrDefault(at)
+            != (1 << RecordPieces.Count(bytes - RecordCodec.HeaderBytes - keyAndTailBytes)) - 1
         )
         {
             throw Damaged($"the record of revision {at.Main}.{at.Sub} lacks a piece");

@@ -61,7 +61,7 @@ internal sealed class EntryTreeTests
             }
             else
             {
-                tree.Add(keys[key], new(revision));
+                tree.Add(keys[key], revision);
                 lives[key].Add(new(revision));
             }
         }
@@ -104,7 +104,7 @@ internal sealed class EntryTreeTests
         EntryArena arena = new();
         EntryTree tree = new(arena);
         string[] keys = [.. Enumerable.Range(0, 500).Select(i => $"{i:d4}".PadRight(200, 'x'))];
-        Array.ForEach(keys, key => tree.Add(Encoding.UTF8.GetBytes(key), new(1)));
+        Array.ForEach(keys, key => tree.Add(Encoding.UTF8.GetBytes(key), 1));
         arena.Publish();
         int ended = 0;
 
@@ -131,7 +131,7 @@ internal sealed class EntryTreeTests
         Assert.That(read.Select(key => Encoding.UTF8.GetString(key)), Is.EqualTo(keys));
     }
 
-    /// <summary>A start adds entries in the order of their records, which may be the reverse of their own.</summary>
+    /// <summary>Replicas that have restarted at different times have differently filled leaves.</summary>
     [Test]
     public void The_same_entries_in_another_order_stay_within_the_worst_case([Values(0, 130)] int padding)
     {
@@ -150,7 +150,7 @@ internal sealed class EntryTreeTests
         {
             EntryArena arena = new();
             EntryTree tree = new(arena);
-            Array.ForEach(keys, key => tree.Add(key, new(1)));
+            Array.ForEach(keys, key => tree.Add(key, 1));
             return arena;
         }
     }

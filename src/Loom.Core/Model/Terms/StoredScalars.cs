@@ -106,11 +106,16 @@ internal static class StoredScalars
     /// <summary>Returns the bytes of a value as a part of a record's key (<see cref="KeyPart"/>).</summary>
     public static byte[] WriteKey(in Scalar value)
     {
+        // Most indexed numbers are these, and apply encodes them at each put. So they need neither a box nor a string.
+        if (value.Kind == ScalarKind.Integer && value.Integer >= 0)
+        {
+            return KeyPart.WriteUnsigned(checked((ulong)value.Integer));
+        }
+
         object? boxed = value.Kind switch
         {
             ScalarKind.Null => null,
             ScalarKind.Bool => value.IsTrue,
-            ScalarKind.Integer when value.Integer > long.MaxValue => checked((ulong)value.Integer),
             ScalarKind.Integer => checked((long)value.Integer),
             ScalarKind.Decimal => value.Decimal,
             ScalarKind.Double => value.Double,
