@@ -386,6 +386,19 @@ public sealed class LoomClient : ILoomStore
     public ValueTask DisposeAsync() => calls.IsView ? ValueTask.CompletedTask : calls.Core.DisposeAsync();
 
     // A client does not learn when rights change, so it reports 0 for them. The server still checks each write.
+    async ValueTask<TimeSpan> ILoomStore.AskPaceAsync(CancellationToken cancellationToken)
+    {
+        PaceResponse response = await calls
+            .CallAsync(
+                CallKind.Read,
+                new PaceRequest(),
+                static (server, request, options) => server.Data.PaceAsync(request, options),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return TimeSpan.FromMicroseconds(response.AllowedMicroseconds);
+    }
+
     (string Name, long Rights)? ILoomStore.FindUser() => calls.Credentials.Token is { } token ? (token, 0) : null;
 
     private static void ThrowIf(RequestError? error)

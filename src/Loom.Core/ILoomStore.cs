@@ -165,4 +165,10 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// </summary>
     /// <returns>The user, or null if the store does not know the caller.</returns>
     internal (string Name, long Rights)? FindUser();
+
+    /// <summary>
+    /// Returns for how long bulk work may go on before it asks again. While a healthy replica is behind, it waits for
+    /// half a second and then returns zero. <see cref="BulkPace"/> calls it.
+    /// </summary>
+    internal ValueTask<TimeSpan> AskPaceAsync(CancellationToken cancellationToken);
 }

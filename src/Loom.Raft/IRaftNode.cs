@@ -64,6 +64,12 @@ internal interface IRaftNode : IAsyncDisposable
     ValueTask<long> WaitForAsync(ReadLease lease, long index, CancellationToken cancellationToken) =>
         ReadIndexAsync(cancellationToken);
 
+    /// <summary>
+    /// Returns for how long bulk work may go on before it asks again. While a healthy replica is behind, it waits for
+    /// half a second and then returns zero (rule P10).
+    /// </summary>
+    ValueTask<TimeSpan> AskPaceAsync(CancellationToken cancellationToken) => new(TimeSpan.FromHours(1));
+
     ValueTask TransferLeadershipAsync(MemberId target = default, CancellationToken cancellationToken = default);
 
     ValueTask<Configuration> ChangeMembersAsync(MembershipChange change, CancellationToken cancellationToken = default);

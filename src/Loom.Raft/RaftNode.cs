@@ -247,6 +247,10 @@ public sealed class RaftNode : IRaftNode
     ValueTask<long> IRaftNode.ReadIndexAsync(CancellationToken cancellationToken) => ReadIndexAsync(cancellationToken);
 
     /// <inheritdoc/>
+    ValueTask<TimeSpan> IRaftNode.AskPaceAsync(CancellationToken cancellationToken) =>
+        host.AskPaceAsync(cancellationToken);
+
+    /// <inheritdoc/>
     ReadLease? IRaftNode.TakeReadLease(string scope) => host.TakeReadLease(scope);
 
     /// <inheritdoc/>

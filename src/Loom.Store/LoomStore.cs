@@ -155,6 +155,9 @@ public sealed partial class LoomStore : ILoomReplica
     /// </summary>
     internal LoomStore For(ClientWrite write) => new(Access.For(write));
 
+    ValueTask<TimeSpan> ILoomStore.AskPaceAsync(CancellationToken cancellationToken) =>
+        Replica.AskPaceAsync(cancellationToken);
+
     (string Name, long Rights)? ILoomStore.FindUser()
     {
         AuthState users = Access.Auth.State;

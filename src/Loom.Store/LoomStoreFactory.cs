@@ -74,6 +74,7 @@ internal static class LoomStoreFactory
             );
         raft.BeforeNewHistory = histories is null ? null : histories.BeforeNewHistoryAsync;
         raft.LacksData = () => machine.Records is IStoredRecords { Repair.LacksCopies: true };
+        raft.AppliedCommands = () => machine.AppliedCommands;
         raft.ParseLeaseScope = static prefixes => new LeasedKeys(prefixes);
         raft.ErasedRevision = () => machine.Directory.ErasedRevision;
         raft.KeptCopy = () => histories?.Kept?.Path;

@@ -116,6 +116,9 @@ public class ForwardingStore(ILoomReplica inner) : ILoomReplica
 
     ILoomStore ILoomStore.As(LoomIdentity identity) => As(identity);
 
+    ValueTask<TimeSpan> ILoomStore.AskPaceAsync(CancellationToken cancellationToken) =>
+        inner.AskPaceAsync(cancellationToken);
+
     (string Name, long Rights)? ILoomStore.FindUser() => inner.FindUser();
 
     /// <summary>Runs before each read and write, with the name of its method.</summary>

@@ -124,6 +124,13 @@ internal sealed class DataService(
         return batch.RunAsync(request, responseStream, () => headers.Positions.After(history));
     }
 
+    public override async Task<PaceResponse> Pace(PaceRequest request, ServerCallContext context)
+    {
+        ILoomReplica caller = await callers.RequireUserAsync(context);
+        TimeSpan allowed = await caller.AskPaceAsync(context.CancellationToken);
+        return new PaceResponse { AllowedMicroseconds = allowed.Ticks / TimeSpan.TicksPerMicrosecond };
+    }
+
     public override async Task<Wire.LeaseKeepAliveResponse> Renew(RenewRequest request, ServerCallContext context)
     {
         LeaseRenewal lease = await callers

@@ -18,6 +18,7 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     private const int MaxBytes = 512 << 10;
 
     private readonly RecentIds recent = new();
+    private readonly BulkPace pace = new(writer.Store.AskPaceAsync);
     private long stored;
 
     /// <summary>
@@ -71,6 +72,11 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
                 if (batch.Count == MaxRecords || bytes >= MaxBytes)
                 {
                     await sending.ConfigureAwait(false);
+                    if (stored > 0)
+                    {
+                        await pace.WaitAsync(ct).ConfigureAwait(false);
+                    }
+
                     sending = SendAsync(batch);
                     batch = [];
                     bytes = 0;

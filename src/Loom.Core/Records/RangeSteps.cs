@@ -10,9 +10,11 @@ namespace Loom.Core.Records;
 /// Each step starts behind the one before. So the caller goes through its range once, and keeps no old revision that a
 /// compaction could take away, which a full store does all the time.
 /// </remarks>
-internal sealed class RangeSteps
+internal sealed class RangeSteps(ILoomStore store)
 {
     private const int MaxKeys = 1000;
+
+    private readonly BulkPace pace = new(store.AskPaceAsync);
 
     /// <summary>The max number of keys for the next step.</summary>
     public int Limit { get; private set; } = MaxKeys;
@@ -21,7 +23,8 @@ internal sealed class RangeSteps
     /// <param name="range">The keys to go through.</param>
     /// <param name="step">Works on the first keys of a range, up to <see cref="Limit"/>. It returns the rest of the
     /// range, or null at its end.</param>
-    public async Task RunAsync(KeyRange range, Func<KeyRange, Task<KeyRange?>> step)
+    /// <param name="ct">Stops the wait between two steps, which lasts while a replica is behind.</param>
+    public async Task RunAsync(KeyRange range, Func<KeyRange, Task<KeyRange?>> step, CancellationToken ct)
     {
         KeyRange? rest = range;
         while (rest is { } next)
@@ -36,6 +39,11 @@ internal sealed class RangeSteps
             catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code) && Limit > 1)
             {
                 Shrink();
+            }
+
+            if (rest is not null)
+            {
+                await pace.WaitAsync(ct).ConfigureAwait(false);
             }
         }
     }

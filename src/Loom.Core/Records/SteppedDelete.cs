@@ -17,18 +17,20 @@ internal sealed class SteppedDelete(Action<long>? progress)
 
     /// <summary>Deletes the keys of a range, and returns their number.</summary>
     public Task<long> DeleteKeysAsync(ILoomKeys store, KeyRange range, CancellationToken ct) =>
-        RunAsync(range, (rest, limit) => DeleteFirstKeysAsync(store, rest, limit, ct));
+        RunAsync(store.Unfenced, range, (rest, limit) => DeleteFirstKeysAsync(store, rest, limit, ct), ct);
 
     /// <summary>Runs steps until the range has ended, and returns how much they have deleted.</summary>
+    /// <param name="store">The store, which sets the pace.</param>
     /// <param name="range">The keys to go through.</param>
     /// <param name="step">Deletes among the first keys of a range, up to a number, and calls <see cref="Add"/>. It
     /// returns the rest of the range, or null at its end.</param>
-    public async Task<long> RunAsync(KeyRange range, Func<KeyRange, int, Task<KeyRange?>> step)
+    /// <param name="ct">Stops the wait between two steps.</param>
+    public async Task<long> RunAsync(ILoomStore store, KeyRange range, Func<KeyRange, int, Task<KeyRange?>> step, CancellationToken ct)
     {
         try
         {
-            RangeSteps steps = new();
-            await steps.RunAsync(range, rest => step(rest, steps.Limit)).ConfigureAwait(false);
+            RangeSteps steps = new(store);
+            await steps.RunAsync(range, rest => step(rest, steps.Limit), ct).ConfigureAwait(false);
             return Deleted;
         }
         catch (LoomException error) when (Deleted > 0)

@@ -74,6 +74,7 @@ internal static class RaftEvents
     public static readonly EventId HistoryLeft = new(2140, nameof(HistoryLeft));
     public static readonly EventId ObserverIsNewer = new(2141, nameof(ObserverIsNewer));
     public static readonly EventId ObserverOfOtherCluster = new(2142, nameof(ObserverOfOtherCluster));
+    public static readonly EventId BulkWorkGoesOn = new(2143, nameof(BulkWorkGoesOn));
     public static readonly EventId VoteGiven = new(2070, nameof(VoteGiven));
     public static readonly EventId VoteKept = new(2071, nameof(VoteKept));
     public static readonly EventId LogDamaged = new(2072, nameof(LogDamaged));

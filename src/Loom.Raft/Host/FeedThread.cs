@@ -60,6 +60,18 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
         return true;
     }
 
+    /// <inheritdoc cref="FeedSource.FindLaggard"/>
+    public Task<string?> FindLaggardAsync(long index)
+    {
+        TaskCompletionSource<string?> found = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (Observers == 0 || !Post(() => found.SetResult(source.FindLaggard(index))))
+        {
+            found.SetResult(null);
+        }
+
+        return found.Task;
+    }
+
     /// <summary>
     /// Takes over an observer's connection, and starts the thread if necessary. If it returns false, the caller still
     /// owns the wire.

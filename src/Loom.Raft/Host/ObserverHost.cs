@@ -57,6 +57,7 @@ internal sealed class ObserverHost : RaftHost
                         )
                 )
         );
+        BulkGate.Serve(Rpc, own: null);
     }
 
     public override StatusBoard Board { get; }
@@ -100,6 +101,9 @@ internal sealed class ObserverHost : RaftHost
             SourceLacksData = follower.SourceLacksData,
             ObserverDatacenter = Context.Options.Datacenter,
         };
+
+    public override ValueTask<TimeSpan> AskPaceAsync(CancellationToken cancellationToken) =>
+        BulkGate.AskSourceAsync(Rpc, Board.Status.Source, cancellationToken);
 
     public override Task DrainAsync() =>
         IsFormed && !Board.HasFailed ? Draining.RunAsync(Context, Board, Calls) : Task.CompletedTask;
@@ -250,6 +254,7 @@ internal sealed class ObserverHost : RaftHost
             }
 
             Board.Publish(core.CaptureStatus(), members);
+            follower.ReportIfWanted();
         }
     }
 

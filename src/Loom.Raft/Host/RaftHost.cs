@@ -73,6 +73,9 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <summary>Returns the replica's status, including the state of its connections.</summary>
     public abstract RaftNodeStatus Status();
 
+    /// <inheritdoc cref="IRaftNode.AskPaceAsync"/>
+    public abstract ValueTask<TimeSpan> AskPaceAsync(CancellationToken cancellationToken);
+
     /// <summary>Gives this member's vote away, if the options ask for that. Calls are still served meanwhile.</summary>
     public virtual Task LeaveAsync() => Task.CompletedTask;
 

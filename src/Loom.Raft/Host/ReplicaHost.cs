@@ -33,6 +33,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     private readonly MemberStart start;
     private readonly Thread loop;
     private readonly PeerRpc peerRpc;
+    private readonly BulkGate bulk;
 
     /// <summary>
     /// The running replica, or null until the cluster has formed and this member has opened its state.
@@ -63,6 +64,9 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         Rpc = new MemberRpc(Handlers, () => (Board.Status.MemberId, Board.Listed), peerRpc.CallAsync);
         _ = Rpc.Handle(LogCopies.Topic, (request, _) => ValueTask.FromResult(start.RespondWithEntries(request.Span)));
         ObserverLevel.Serve(Rpc, () => Feed.Thread.Level);
+        AppliedBarrier barrier = new(this);
+        bulk = new BulkGate(barrier.FindLaggardAsync, () => Board.Status.AppliedIndex, Context.Now, Context.Log);
+        BulkGate.Serve(Rpc, bulk);
     }
 
     public override StatusBoard Board => start.Board;
@@ -103,6 +107,9 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
 
     /// <inheritdoc cref="MemberStart.RecoveredCommit"/>
     public override long RecoveredCommit => start.RecoveredCommit;
+
+    public override ValueTask<TimeSpan> AskPaceAsync(CancellationToken cancellationToken) =>
+        bulk.AskAsync(cancellationToken);
 
     /// <summary>
     /// Starts the threads. A formed member first asks the others whether its directory is as up to date as they

@@ -107,6 +107,9 @@ internal sealed class SourceFollower
     /// </summary>
     public void Send(object message) => current?.Send(message);
 
+    /// <inheritdoc cref="SourceConnection.ReportIfWanted"/>
+    public void ReportIfWanted() => current?.ReportIfWanted();
+
     /// <inheritdoc cref="FeedReceiver.Switched"/>
     public void Switched()
     {
@@ -251,7 +254,7 @@ internal sealed class SourceFollower
         current = connection;
         problem = null;
         obstacle = null;
-        context.NewThread("loom observe send", () => connection.SendAll(clock, context.Options)).Start();
+        context.NewThread("loom observe send", () => connection.SendAll(clock, context.Options, Applied)).Start();
         context.Log.LogInformation(RaftEvents.SourceFound, "The member {Source} feeds this observer", name);
         try
         {
@@ -309,6 +312,13 @@ internal sealed class SourceFollower
         context.Turn.Bring(happened);
         ObjectDisposedException.ThrowIf(Stopped.IsSet, this);
     }
+
+    /// <summary>
+    /// Returns how far this observer has come. A snapshot counts as activity, because bulk work would otherwise outrun
+    /// the entries that the source keeps meanwhile, and the copy would start again.
+    /// </summary>
+    private AppliedReport Applied() =>
+        new(board.Status.AppliedIndex, Progress is null ? context.Options.AppliedCommands() : context.Now());
 
     private void Report(List<string> problems)
     {

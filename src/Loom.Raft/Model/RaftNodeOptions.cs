@@ -204,6 +204,12 @@ public sealed class RaftNodeOptions
     internal Func<bool> LacksData { get; set; } = static () => false;
 
     /// <summary>
+    /// Returns a count that also grows within a batch of entries, so that a long batch does not look like a stuck
+    /// replica (rule P10). Any thread calls it, and it must not block.
+    /// </summary>
+    internal Func<long> AppliedCommands { get; set; } = static () => 0;
+
+    /// <summary>
     /// Simulated network delays by datacenter, for tests and for the WAN of the demo. Each frame from that datacenter
     /// is held back for this time, and the frames of a peer keep their order. By default there are none.
     /// </summary>

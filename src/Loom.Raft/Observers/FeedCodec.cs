@@ -15,6 +15,8 @@ namespace Loom.Raft.Observers;
 ///  Feed          term i64 │ leader u64 │ applied i64 │ log time i64 │ hash u128 │ index before the first i64 │ entries
 ///  ReadRequest   round u64 │ may use a read lease u8
 ///  ReadResponse  round u64 │ read index i64; -1: refused
+///  AppliedRequest  index i64, up to which the observer is to report each advance
+///  AppliedReport   applied index i64 │ activity i64
 /// </code>
 /// </summary>
 internal static class FeedCodec
@@ -117,6 +119,19 @@ internal static class FeedCodec
     {
         WireReader reader = new(body);
         return new ReadResponse(reader.UInt64(), reader.Int64());
+    }
+
+    public static void Encode(WireWriter writer, AppliedReport report)
+    {
+        writer.Int64(report.Index);
+        writer.Int64(report.Activity);
+    }
+
+    /// <exception cref="WireException">The bytes are not a valid report.</exception>
+    public static AppliedReport DecodeReport(ReadOnlySpan<byte> body)
+    {
+        WireReader reader = new(body);
+        return new AppliedReport(reader.Int64(), reader.Int64());
     }
 }
 

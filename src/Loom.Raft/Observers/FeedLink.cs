@@ -65,6 +65,9 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
 
     private bool IsUrgent => isHeartbeatDue || requests.HasResponses || (IsBehind && cursor < requests.Awaited);
 
+    /// <inheritdoc cref="FeedRequests.IsApproaching"/>
+    public bool IsApproaching(long index) => stage == Stage.Fed && requests.IsApproaching(index);
+
     public void Receive(long now)
     {
         for (int frames = 0; frames < MostFrames && Receives && connection.IsReadable; frames++)

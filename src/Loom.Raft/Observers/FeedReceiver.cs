@@ -86,6 +86,10 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
                 {
                     clock.Take(Pong.Decode(body.Span));
                 }
+                else if (kind == FrameKind.AppliedRequest)
+                {
+                    connection.NoteWanted(new WireReader(body.Span).Int64());
+                }
                 else
                 {
                     Take(kind, body, connection.Source, clusterId);

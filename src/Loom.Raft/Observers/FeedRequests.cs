@@ -17,8 +17,13 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
 
     private readonly List<ProposalResponse> receipts = [];
     private readonly List<ReadResponse> responses = [];
+    private readonly ApplyProgress progress = new();
     private int reads;
     private long? echo;
+
+    // The highest index for which bulk work has waited, and the highest that the observer was told.
+    private long wanted;
+    private long toldWanted;
 
     /// <summary>
     /// True while a message with this observer's writes waits in the member's inbox. Only one waits at a time, and the
@@ -34,10 +39,21 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
     /// <summary>What the observer's last ping said about its clocks, or null if no ping has come.</summary>
     public ObserverClock? Clock { get; private set; }
 
-    public bool HasResponses => receipts.Count + responses.Count > 0 || echo is not null;
+    public bool HasResponses => receipts.Count + responses.Count > 0 || echo is not null || wanted > toldWanted;
 
     /// <summary>
-    /// Handles one message from the observer, which holds writes for the leader, a request for a read index, or a ping.
+    /// Returns whether the observer has yet to apply an index, and is getting on. It also asks the observer to report
+    /// at once when it has (rule P10).
+    /// </summary>
+    public bool IsApproaching(long index)
+    {
+        wanted = Math.Max(wanted, index);
+        return progress.IsApproaching(index, source.Now());
+    }
+
+    /// <summary>
+    /// Handles one message from the observer, which holds writes for the leader, a request for a read index, a ping,
+    /// or its applied index.
     /// </summary>
     /// <exception cref="WireException">No correct observer sends this frame.</exception>
     public void Take(FrameKind kind, ReadOnlySpan<byte> body)
@@ -59,6 +75,9 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
                 break;
             case FrameKind.Ping:
                 break;
+            case FrameKind.AppliedReport:
+                progress.Note(FeedCodec.DecodeReport(body), source.Now());
+                break;
             default:
                 throw new WireException($"an unexpected frame of kind {(byte)kind}");
         }
@@ -74,6 +93,15 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
         }
 
         echo = null;
+        if (wanted > toldWanted)
+        {
+            toldWanted = wanted;
+            connection.Send(
+                FrameKind.AppliedRequest,
+                source.Encode(wanted, static (writer, index) => writer.Int64(index))
+            );
+        }
+
         if (receipts.Count > 0)
         {
             ForwardMessage message = new ForwardReceipts(MemberId.None, observer, [.. receipts]);

@@ -179,6 +179,22 @@ internal sealed class FeedSource
         return Scratch.Written.ToArray();
     }
 
+    /// <summary>Returns the name of a healthy observer that has yet to apply an index, or null (rule P10).</summary>
+    public string? FindLaggard(long index)
+    {
+        // The loop does not end at the first, so that all observers are asked to report at the same time.
+        string? laggard = null;
+        foreach (FeedLink link in links)
+        {
+            if (link.IsApproaching(index))
+            {
+                laggard = link.Observer.Name;
+            }
+        }
+
+        return laggard;
+    }
+
     public void HangUpAll(string reason)
     {
         while (links is [.., var last])

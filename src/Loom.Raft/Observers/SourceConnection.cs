@@ -16,7 +16,15 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
     // below it.
     private const int MostWaiting = 4096;
 
+    // In the send queue, this stands for a report of the applied index. The sending thread reads the newest one.
+    private static readonly object ReportDue = new();
+
     private long limit;
+
+    // The index for which bulk work waits at the source, and the applied index of the last report.
+    private long wanted;
+    private long reported;
+    private int isReportQueued;
 
     // The queue is never disposed of, because the loop may still add to it.
     private BlockingCollection<object> Waiting { get; } = new(MostWaiting);
@@ -88,11 +96,27 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
         }
     }
 
+    /// <summary>Notes that bulk work waits until the observer has applied this index (rule P10).</summary>
+    public void NoteWanted(long index)
+    {
+        Volatile.Write(ref wanted, index);
+        ReportIfWanted();
+    }
+
+    /// <summary>Reports the applied index, unless the source has already heard of the one for which it waits.</summary>
+    public void ReportIfWanted()
+    {
+        if (Volatile.Read(ref reported) < Volatile.Read(ref wanted) && Interlocked.Exchange(ref isReportQueued, 1) == 0)
+        {
+            Send(ReportDue);
+        }
+    }
+
     /// <summary>
-    /// Sends the observer's queued messages to its source, and a ping each second, until the connection ends. The
-    /// sending thread runs it.
+    /// Sends the observer's queued messages to its source, and a ping and a report each second, until the connection
+    /// ends. The sending thread runs it.
     /// </summary>
-    public void SendAll(SourceClock clock, RaftNodeOptions own)
+    public void SendAll(SourceClock clock, RaftNodeOptions own, Func<AppliedReport> report)
     {
         try
         {
@@ -107,10 +131,11 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
                     ping.Text(own.KeptCopy() ?? "");
                     ping.Int64(own.ErasedRevision());
                     connection.Send(FrameKind.Ping);
+                    SendReport(report());
                 }
                 else if (Waiting.TryTake(out object? next, (int)(left / 1_000_000) + 1))
                 {
-                    connection.Send(Encode(connection.Begin(), next));
+                    SendQueued(next, report);
                 }
             }
         }
@@ -128,6 +153,26 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
     {
         connection.Dispose();
         _ = Waiting.TryAdd(this);
+    }
+
+    private void SendQueued(object message, Func<AppliedReport> report)
+    {
+        if (message != ReportDue)
+        {
+            connection.Send(Encode(connection.Begin(), message));
+            return;
+        }
+
+        // This comes before the index is read, so that an advance after that queues another report.
+        _ = Interlocked.Exchange(ref isReportQueued, 0);
+        SendReport(report());
+    }
+
+    private void SendReport(AppliedReport report)
+    {
+        Volatile.Write(ref reported, report.Index);
+        FeedCodec.Encode(connection.Begin(), report);
+        connection.Send(FrameKind.AppliedReport);
     }
 
     private static FrameKind Encode(WireWriter writer, object? message)

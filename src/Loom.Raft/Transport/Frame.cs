@@ -92,6 +92,8 @@ internal enum FrameKind : byte
     ReadRequest = 19,
     ReadResponse = 20,
     NewHistory = 21,
+    AppliedRequest = 22,
+    AppliedReport = 23,
 }
 
 /// <summary>

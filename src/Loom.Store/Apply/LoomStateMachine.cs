@@ -127,6 +127,13 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public long Revision => Current.Revision;
 
+    /// <summary>How many commands this process has applied. It also grows within a batch, and any thread may read it.</summary>
+    public long AppliedCommands
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The work of the last command, as its meter has counted it. Read it between two batches.</summary>
     public long LastWork => applied.Batch.Meter.Used;
 
@@ -268,6 +275,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         Span<Command?> commands = ahead.Decode(entries, Index);
         for (int i = 0; i < entries.Length; i++)
         {
+            AppliedCommands++;
             applied.StartMeters(commands[i]);
 
             // A malformed group takes the ordinary path, where it is refused like any other invalid transaction.

@@ -38,6 +38,7 @@ internal sealed class IndexBuilds(
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock gate = new();
+    private readonly BulkPace pace = new(node.AskPaceAsync);
     private bool isRunning;
 
     // The last catalog that was found to need no work.
@@ -99,6 +100,7 @@ internal sealed class IndexBuilds(
         }
     }
 
+    /// <summary>Takes a step, unless a replica must catch up first. Returns false if the next try needs a pause.</summary>
     private async Task<bool> TryStepAsync(CatalogIndex index)
     {
         try
@@ -109,7 +111,11 @@ internal sealed class IndexBuilds(
                 return await TryBuildAsync(index, index.Problem.Length > 0 ? 1 : StepRecords).ConfigureAwait(false);
             }
 
-            await ProposeAsync(new(IndexAction.Sweep, index.Map.Name, default)).ConfigureAwait(false);
+            if (await pace.TryWaitAsync(stop).ConfigureAwait(false))
+            {
+                await ProposeAsync(new(IndexAction.Sweep, index.Map.Name, default)).ConfigureAwait(false);
+            }
+
             return true;
         }
         catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
@@ -129,6 +135,13 @@ internal sealed class IndexBuilds(
 
         KeyPage page = new(records, StepBytes);
         machine.Current.View.Visit(index.Unbuilt, 0, ref page);
+
+        // A last step does not wait, so the index of a small map is built even while that of a large one is held.
+        if (page.Next is not null && !await pace.TryWaitAsync(stop).ConfigureAwait(false))
+        {
+            return true;
+        }
+
         try
         {
             await ProposeAsync(

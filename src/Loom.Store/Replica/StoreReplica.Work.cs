@@ -48,6 +48,10 @@ internal sealed partial class StoreReplica
         }
     }
 
+    /// <inheritdoc cref="IRaftNode.AskPaceAsync"/>
+    public ValueTask<TimeSpan> AskPaceAsync(CancellationToken cancellationToken) =>
+        node.AskPaceAsync(cancellationToken);
+
     /// <summary>Waits until the budget of a write may be under way. Returns its permit, if it needs one.</summary>
     private ValueTask<IDisposable?> AwaitBudgetAsync(Command command, bool isLarge, CancellationToken cancellationToken)
     {

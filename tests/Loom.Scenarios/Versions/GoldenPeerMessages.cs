@@ -54,6 +54,7 @@ internal static class GoldenPeerMessages
                 FeedCodec.DecodeSubscription
             ),
             Line(new FeedBatch(Entries, 3, new(4, East, 5, 6)), FeedCodec.Encode, FeedCodec.DecodeBatch),
+            Line(new AppliedReport(1, 2), FeedCodec.Encode, FeedCodec.DecodeReport),
             Line(new ReadRound(2, true), FeedCodec.Encode, FeedCodec.DecodeRound),
             Line(new ReadResponse(1, 2), FeedCodec.Encode, FeedCodec.DecodeResponse),
             Line(new SnapshotRequest(1, 2, new(3, 4, 5, Body)), TransferCodec.Encode, TransferCodec.DecodeRequest),

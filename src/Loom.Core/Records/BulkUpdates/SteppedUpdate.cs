@@ -22,7 +22,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
     private readonly UpdateStep<TKey, TValue> step;
     private readonly NamedUpdate? named;
     private readonly IProgress<long>? progress;
-    private readonly RangeSteps steps = new();
+    private readonly RangeSteps steps;
     private UpdateState state;
     private StoreHistory history;
 
@@ -39,6 +39,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
         this.progress = progress;
         map = query.Map.Indexes;
         writer = query.Source.Writer with { Timeout = map.Timeout };
+        steps = new(Store);
         targets = new(query, "UpdateInStepsAsync");
         step = new((MapLayout<TKey, TValue>)query.Map, targets, update);
         state = new(targets.Hash());
@@ -133,7 +134,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
         step.RequiredIndexes = await WaitForIndexesAsync(ct).ConfigureAwait(false);
         (KeyRange range, long count) = await targets.FindAsync(state.Position, ct).ConfigureAwait(false);
         state = state with { Total = state.Checked + count };
-        await steps.RunAsync(range, rest => CommitStepAsync(rest, ct)).ConfigureAwait(false);
+        await steps.RunAsync(range, rest => CommitStepAsync(rest, ct), ct).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -59,7 +59,7 @@ internal sealed class QueryDelete<TKey, TValue>
         await map.Shape.CheckReadAsync(Writer.Store, hasRecord: false, ct).ConfigureAwait(false);
         (KeyRange range, _) = await targets.FindAsync(position: null, ct).ConfigureAwait(false);
         SteppedDelete steps = new(progress is null ? null : progress.Report);
-        return await steps.RunAsync(range, StepAsync).ConfigureAwait(false);
+        return await steps.RunAsync(Writer.Store, range, StepAsync, ct).ConfigureAwait(false);
 
         async Task<KeyRange?> StepAsync(KeyRange rest, int limit)
         {

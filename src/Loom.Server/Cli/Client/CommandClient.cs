@@ -134,6 +134,9 @@ internal sealed class CommandClient : IAsyncDisposable
     /// </summary>
     public Task<Revision> ReadBarrierAsync() => ReadAsync(store => store.ReadBarrierAsync(interrupted).AsTask());
 
+    /// <inheritdoc cref="ILoomStore.AskPaceAsync"/>
+    public Task<TimeSpan> AskPaceAsync() => ReadAsync(store => ((ILoomStore)store).AskPaceAsync(interrupted).AsTask());
+
     /// <summary>
     /// Starts a server-streaming RPC at the server that the client has called last, and returns a reader of its
     /// responses.

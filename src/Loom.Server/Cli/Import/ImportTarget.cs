@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Loom.Client.Protos.Admin;
 using Loom.Client.Protos.Etcd;
+using Loom.Core.Model;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using ImportService = Loom.Client.Protos.Admin.Import.ImportClient;
@@ -23,6 +24,7 @@ internal sealed class ImportTarget(ImportCalls client)
     private const int StepBytes = 1 << 20;
     private const int LeaseBytes = 20;
 
+    private readonly BulkPace pace = new(_ => new(client.RunAsync(one => one.AskPaceAsync())));
     private List<ImportedRecord> records = [];
     private Task underWay = Task.CompletedTask;
     private int bytes;
@@ -108,6 +110,8 @@ internal sealed class ImportTarget(ImportCalls client)
         int size = ImportedRecord.OverheadBytes + record.Key.Length + record.Value.Length;
         if (records.Count == ImportStepCodec.MaxItems || (records.Count > 0 && bytes + size > maxBytes))
         {
+            // The client ends this wait when the command is interrupted.
+            await pace.WaitAsync(CancellationToken.None);
             await SendAsync();
         }
 

@@ -123,8 +123,14 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
                 await map.RequireReadsAsync();
             }
 
+            BulkPace pace = new(_ => new(map.Session.Client.AskPaceAsync()));
             foreach (List<ExportedRecord> batch in Batches(ExportFile.Read(file, path)))
             {
+                if (counts.Values.Sum() > 0)
+                {
+                    await pace.WaitAsync(map.Token);
+                }
+
                 await ImportAsync(batch);
                 map.Session.Progress.Show("Importing", (double)counts.Values.Sum() / Math.Max(1, total));
             }

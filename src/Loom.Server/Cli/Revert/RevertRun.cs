@@ -17,6 +17,7 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
     // Groups to retry at the end, because another record has one of their unique values. That other record may be
     // reverted later, or swap its value with this one.
     private readonly List<TouchedKey[]> deferred = [];
+    private readonly BulkPace pace = new(store.AskPaceAsync);
 
     public long Written { get; private set; }
 
@@ -98,6 +99,7 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
             {
                 await ApplyAsync([.. batch]);
                 progress.Show("Reverting", (double)Written / plan.Writes);
+                await pace.WaitAsync(token);
                 batch.Clear();
                 keys = 0;
                 bytes = 0;
