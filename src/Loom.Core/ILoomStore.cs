@@ -79,6 +79,16 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// <summary>Takes the queries that have read far more records than they have used. It works on a closed store too.</summary>
     internal SlowQueries SlowQueries { get; }
 
+    /// <summary>False until a host has opened the replica of this store.</summary>
+    internal bool IsOpen => true;
+
+    /// <summary>
+    /// Waits until a host has opened the replica, for as long as this caller may. Each call of the store does that
+    /// itself. Call it before a synchronous read, which would block the thread, before a timeout starts, and before
+    /// work that is shared with callers who may wait for another time.
+    /// </summary>
+    internal ValueTask WaitUntilOpenAsync(CancellationToken cancellationToken) => ValueTask.CompletedTask;
+
     /// <summary>Streams the changes of a range of keys, with their values as bytes.</summary>
     /// <param name="range">The keys to watch, for example <c>KeyRange.Prefix("config/")</c>.</param>
     /// <param name="from">The first revision to deliver. By default the watch begins with the next change.</param>

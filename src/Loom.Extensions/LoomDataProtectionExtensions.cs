@@ -28,6 +28,7 @@ public static class LoomDataProtectionExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
+        KeyRingPreload preload = KeyRingPreload.AddTo(builder.Services);
         builder
             .Services.AddOptions<KeyManagementOptions>()
             .Configure<IServiceProvider>(
@@ -35,6 +36,7 @@ public static class LoomDataProtectionExtensions
                     options.XmlRepository = new StoreXmlRepository(
                         provider.GetRequiredKeyedService<ILoomStore>(storeName),
                         prefix,
+                        preload,
                         provider.GetRequiredService<ILoggerFactory>().CreateLogger("Loom.Extensions.DataProtection")
                     )
             );

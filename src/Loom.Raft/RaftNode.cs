@@ -70,7 +70,8 @@ public sealed class RaftNode : IRaftNode
         IReplicatedStateMachine machine,
         CancellationToken cancellationToken = default
     ) =>
-        Task.Run(
+        // Loading a large state takes minutes, and the thread pool must serve the application meanwhile.
+        Task.Factory.StartNew(
             () =>
             {
                 WarnOutsideLinux(settings.Log);
@@ -92,7 +93,9 @@ public sealed class RaftNode : IRaftNode
                     throw RaftException.CannotOpen(DirectoryTrouble.Describe(settings.Options.DataDirectory, e), e);
                 }
             },
-            cancellationToken
+            cancellationToken,
+            TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
+            TaskScheduler.Default
         );
 
     internal static HostSettings SettingsFor(RaftNodeOptions options, ulong seed)

@@ -15,14 +15,15 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     private const string Letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     private const int SecretLetters = 16;
 
-    private readonly LoomStateMachine machine = access.Replica.Machine;
-    private readonly PasswordHashes passwords = access.Passwords;
+    private LoomStateMachine Machine => access.Replica.Machine;
+
+    private PasswordHashes Passwords => access.Passwords;
 
     /// <summary>
     /// The auth revision of this replica's own state, or 0 while authentication is disabled. A password that is wrong
     /// stays wrong for as long as this number stays the same.
     /// </summary>
-    public long LocalRevision => machine.Current.Auth.State is { IsEnabled: true } auth ? auth.Revision : 0;
+    public long LocalRevision => Machine.Current.Auth.State is { IsEnabled: true } auth ? auth.Revision : 0;
 
     /// <summary>Waits until this replica has each change of users that was acknowledged before the call.</summary>
     public ValueTask CatchUpAsync(CancellationToken cancellationToken) => access.BarrierAsync(cancellationToken);
@@ -135,11 +136,11 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
         ArgumentNullException.ThrowIfNull(password);
         ArgumentNullException.ThrowIfNull(origin);
         access.ThrowIfClosed();
-        AuthState auth = machine.Serving.Auth.State;
+        AuthState auth = Machine.Serving.Auth.State;
         await VerifyAsync(auth, user, password, origin, cancellationToken).ConfigureAwait(false);
         return new AuthStatus
         {
-            Revision = new Revision(machine.Revision),
+            Revision = new Revision(Machine.Revision),
             IsEnabled = auth.IsEnabled,
             AuthRevision = auth.Revision,
         };
@@ -277,9 +278,9 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     )
     {
         await access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
-        AuthState auth = machine.Serving.Auth.State;
+        AuthState auth = Machine.Serving.Auth.State;
         access.Require(auth, (state, user) => rule(state, user) ? 0 : LoomErrorCode.PermissionDenied);
-        return (auth, new Revision(machine.Revision));
+        return (auth, new Revision(Machine.Revision));
     }
 
     /// <summary>
@@ -289,7 +290,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     private async ValueTask<byte[]> HashAsync(string password, CancellationToken cancellationToken)
     {
         await RequireRootAsync(cancellationToken).ConfigureAwait(false);
-        return await passwords.HashAsync(password, cancellationToken).ConfigureAwait(false);
+        return await Passwords.HashAsync(password, cancellationToken).ConfigureAwait(false);
     }
 
     private async ValueTask VerifyAsync(
@@ -312,7 +313,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
         }
 
         if (
-            !await passwords
+            !await Passwords
                 .VerifyAsync(password, user?.PasswordHash ?? default, origin, cancellationToken)
                 .ConfigureAwait(false)
         )

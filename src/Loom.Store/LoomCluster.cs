@@ -149,6 +149,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         CancellationToken cancellationToken = default
     )
     {
+        await access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         SettingRequest request = new(name, value, access.Replica.Options);
         await RequireRootAsync(cancellationToken).ConfigureAwait(false);
 
@@ -181,6 +182,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         CancellationToken cancellationToken = default
     )
     {
+        await access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         SettingRequest request = new(name, value, access.Replica.Options);
         LoomStatus status = access.Replica.Status;
         try
@@ -234,6 +236,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
 
     private async ValueTask RequireRootAsync(CancellationToken cancellationToken)
     {
+        await access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         access.ThrowIfClosed();
         if (!access.Trusts)
         {

@@ -10,6 +10,7 @@ internal sealed class LoomDiagnostics(CallerAccess access) : ILoomDiagnostics
         CancellationToken cancellationToken = default
     )
     {
+        await access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         access.ThrowIfClosed();
         if (!access.Trusts)
         {

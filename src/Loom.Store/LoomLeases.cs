@@ -13,11 +13,12 @@ namespace Loom;
 /// <summary>Implements <see cref="ILoomLeases"/> for one caller.</summary>
 internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
 {
-    private readonly LoomStateMachine machine = access.Replica.Machine;
-    private readonly LeaseRenewals renewals = access.Replica.Renewals;
+    private LoomStateMachine Machine => access.Replica.Machine;
+
+    private LeaseRenewals Renewals => access.Replica.Renewals;
 
     // As in etcd, a lease lives at least one and a half election timeouts.
-    private readonly long minSeconds = (long)Math.Ceiling(1.5 * access.Replica.Options.ElectionTimeout.TotalSeconds);
+    private long MinSeconds => (long)Math.Ceiling(1.5 * access.Replica.Options.ElectionTimeout.TotalSeconds);
 
     public Task<LeaseGrant> GrantAsync(
         TimeSpan timeToLive,
@@ -32,7 +33,8 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
         CancellationToken cancellationToken
     )
     {
-        long seconds = Math.Max(minSeconds, (long)Math.Ceiling(timeToLive.TotalSeconds));
+        await access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
+        long seconds = Math.Max(MinSeconds, (long)Math.Ceiling(timeToLive.TotalSeconds));
         while (true)
         {
             long chosen = id != LeaseId.None ? id.Number : LeaseIds.Draw();
@@ -69,15 +71,20 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
 
     public Task<LeaseRenewal> HeartbeatAsync(LeaseId id, int silenceMilliseconds, CancellationToken cancellationToken)
     {
+        if (!access.Awaited.IsOpen)
+        {
+            return HeartbeatWhenOpenAsync(id, silenceMilliseconds, cancellationToken);
+        }
+
         access.ThrowIfDisposed();
         if (access.Trusts)
         {
-            return renewals.RenewAsync(null, id.Number, silenceMilliseconds, cancellationToken);
+            return Renewals.RenewAsync(null, id.Number, silenceMilliseconds, cancellationToken);
         }
 
         return access.Auth.State.IsEnabled
             ? RenewAuthorizedAsync(id, silenceMilliseconds, cancellationToken)
-            : renewals.RenewAsync("", id.Number, silenceMilliseconds, cancellationToken);
+            : Renewals.RenewAsync("", id.Number, silenceMilliseconds, cancellationToken);
     }
 
     /// <summary>
@@ -92,7 +99,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
         AuthState auth = access.Auth.State;
         string caller = access.NameIn(auth) ?? "";
         return !auth.IsEnabled || MayRenewById(id, caller)
-            ? renewals.RenewAsync(caller, id.Number, CancellationToken.None)
+            ? Renewals.RenewAsync(caller, id.Number, CancellationToken.None)
             : RenewByIdAfterBarrierAsync(id, caller);
     }
 
@@ -103,14 +110,14 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     )
     {
         await access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
-        _ = machine.ServingKeys;
+        _ = Machine.ServingKeys;
         long now = access.Replica.ClusterTime;
-        (Lease? found, ImmutableSortedSet<ReadOnlyMemory<byte>> attached, AuthState then, long at) = machine.ReadLeases(
+        (Lease? found, ImmutableSortedSet<ReadOnlyMemory<byte>> attached, AuthState then, long at) = Machine.ReadLeases(
             (leases, revision) =>
                 (
                     leases.TryFind(id.Number, out Lease lease) ? lease : (Lease?)null,
                     leases.KeysOf(id.Number),
-                    machine.ServingKeys.Auth.State,
+                    Machine.ServingKeys.Auth.State,
                     revision
                 )
         );
@@ -138,22 +145,32 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     public async Task<LeaseList> ListAsync(CancellationToken cancellationToken = default)
     {
         await access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
-        _ = machine.ServingKeys;
+        _ = Machine.ServingKeys;
 
         // The list is a copy from one moment, so the applier can go on. Rights are then checked lease by lease, against
         // the keys that each has at that time, and the applier's lock is released after each.
         access.RequireUser();
-        (AllLeases all, long revision) = machine.ReadLeases(static (leases, revision) => (leases.All(), revision));
-        access.Require(machine.ServingKeys.Auth.State, (auth, user) =>
+        (AllLeases all, long revision) = Machine.ReadLeases(static (leases, revision) => (leases.All(), revision));
+        access.Require(Machine.ServingKeys.Auth.State, (auth, user) =>
             user.IsRoot || MayReadKeys(all, user.RangesIn(auth)) ? 0 : LoomErrorCode.PermissionDenied
         );
         return new LeaseList(new Revision(revision), [.. all.InOrder.Select(static lease => new LeaseId(lease.Id))]);
     }
 
-    private Lease? Find(LeaseId id) =>
-        machine.ReadLeases((leases, _) => leases.TryFind(id.Number, out Lease lease) ? lease : (Lease?)null);
+    private async Task<LeaseRenewal> HeartbeatWhenOpenAsync(
+        LeaseId id,
+        int silenceMilliseconds,
+        CancellationToken cancellationToken
+    )
+    {
+        await access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
+        return await HeartbeatAsync(id, silenceMilliseconds, cancellationToken).ConfigureAwait(false);
+    }
 
-    private LeaseRenewal Gone(LeaseId id) => new(new Revision(machine.ServingKeys.Revision), id, TimeSpan.Zero);
+    private Lease? Find(LeaseId id) =>
+        Machine.ReadLeases((leases, _) => leases.TryFind(id.Number, out Lease lease) ? lease : (Lease?)null);
+
+    private LeaseRenewal Gone(LeaseId id) => new(new Revision(Machine.ServingKeys.Revision), id, TimeSpan.Zero);
 
     /// <summary>Renews a lease for its owner, for root, or for a user who may write all its keys.</summary>
     private async Task<LeaseRenewal> RenewAuthorizedAsync(
@@ -180,7 +197,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             );
         }
 
-        return await renewals
+        return await Renewals
             .RenewAsync(caller, id.Number, silenceMilliseconds, cancellationToken)
             .ConfigureAwait(false);
     }
@@ -193,7 +210,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     {
         await access.BarrierAsync(CancellationToken.None).ConfigureAwait(false);
         return MayRenewById(id, caller)
-            ? await renewals.RenewAsync(caller, id.Number, CancellationToken.None).ConfigureAwait(false)
+            ? await Renewals.RenewAsync(caller, id.Number, CancellationToken.None).ConfigureAwait(false)
             : Gone(id);
     }
 
@@ -208,7 +225,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             && (
                 user.IsRoot
                 || lease.Owner == caller
-                || ((ILeaseKeys)machine).MayUse(lease.Id, caller, user.RangesIn(auth))
+                || ((ILeaseKeys)Machine).MayUse(lease.Id, caller, user.RangesIn(auth))
             );
     }
 
@@ -217,5 +234,5 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     /// something about its keys.
     /// </summary>
     private bool MayReadKeys(AllLeases leases, PermissionRanges ranges) =>
-        leases.InOrder.All(lease => ((ILeaseKeys)machine).MayReadKeys(lease.Id, ranges));
+        leases.InOrder.All(lease => ((ILeaseKeys)Machine).MayReadKeys(lease.Id, ranges));
 }

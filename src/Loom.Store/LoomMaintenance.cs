@@ -165,6 +165,7 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
     /// </summary>
     private async ValueTask CatchUpAsync(CancellationToken cancellationToken)
     {
+        await access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         access.ThrowIfClosed();
         if (access.Trusts || access.Replica.Status.Raft is { NoQuorum: true } or { Leader.IsNone: true })
         {

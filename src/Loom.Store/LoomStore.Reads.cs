@@ -115,6 +115,7 @@ public sealed partial class LoomStore
             return await transaction.RangeAsync(this, query).ConfigureAwait(false);
         }
 
+        await Access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         await Access
             .WaitAsync(consistency, ReadScope.Of(query, Replica.Machine.Revision), cancellationToken)
             .ConfigureAwait(false);

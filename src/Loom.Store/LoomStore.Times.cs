@@ -34,6 +34,7 @@ public sealed partial class LoomStore
         CancellationToken cancellationToken = default
     )
     {
+        await Access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         bool mayLag = revision.Number > Replica.Machine.Revision;
         await Access
             .WaitAsync(mayLag ? ReadConsistency.Linearizable : ReadConsistency.Local, cancellationToken)

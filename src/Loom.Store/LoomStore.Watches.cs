@@ -29,7 +29,13 @@ public sealed partial class LoomStore
         CancellationToken cancellationToken
     )
     {
-        Access.ThrowIfClosed();
+        bool isOpen = IsOpen;
+        Access.Awaited.ThrowIfNotBegun();
+        if (isOpen)
+        {
+            Access.ThrowIfClosed();
+        }
+
         WatchChecks.Check(query);
         if (TransactionReads.Current is not null)
         {
@@ -37,7 +43,12 @@ public sealed partial class LoomStore
         }
 
         // Fix the start now, so that the watch has every change after this call, however late its reader starts.
-        query = query with { History = query.History ?? Replica.Machine.History };
+        query = query with { History = query.History ?? Access.Awaited.History };
+        if (!isOpen)
+        {
+            return ReadWhenOpenAsync(query, share, cancellationToken);
+        }
+
         long now = Replica.Machine.ServingKeys.Revision;
         return ReadAsync(
             query.From.Number > 0 ? query : query with { From = new Revision(now + 1) },
@@ -62,6 +73,22 @@ public sealed partial class LoomStore
             caller.Trusts ? null : new CallerWatches(caller),
             share
         );
+    }
+
+    /// <summary>Reads a watch that was called before the store was open. By default it gets all changes since the opening.</summary>
+    private async IAsyncEnumerable<WatchBatch> ReadWhenOpenAsync(
+        WatchQuery query,
+        WatchShare? share,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        await Access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
+        Revision from = query.From.Number > 0 ? query.From : new(Access.Awaited.FirstRevision + 1);
+        IAsyncEnumerable<WatchBatch> batches = WatchAsync(query with { From = from }, share, cancellationToken);
+        await foreach (WatchBatch batch in batches.ConfigureAwait(false))
+        {
+            yield return batch;
+        }
     }
 
     private async IAsyncEnumerable<WatchBatch> ReadAsync(

@@ -71,6 +71,7 @@ public sealed partial class LoomStore
                 return await running.TransactAsync(this, transaction).ConfigureAwait(false);
             }
 
+            await Access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
             ReadConsistency consistency = readOnlyConsistency ?? ReadConsistency.Linearizable;
             ReadScope scope = consistency.IsLinearizable
                 ? ReadScope.Of(transaction, Replica.Machine.Revision)

@@ -4,7 +4,6 @@ using Loom.Core.Diagnostics;
 using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Access;
-using Loom.Store.Model;
 using Loom.Store.Replica;
 using Loom.Store.State;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -22,25 +21,21 @@ namespace Loom;
 /// seconds. <see cref="LoomOptions.LeaveOnStop"/> adds to that time.</remarks>
 public sealed partial class LoomStore : ILoomReplica
 {
-    // This is null only while a host has created the store for its services, but has not opened the replica yet.
-    private CallerAccess? access;
     private LoomLeases? leases;
     private LoomAuth? auth;
     private LoomCluster? cluster;
     private LoomMaintenance? maintenance;
     private string? awaited;
 
-    /// <summary>
-    /// Creates a store without a replica, for the services of a host, which are constructed before the replica is
-    /// opened. Until <see cref="Open"/>, calls fail with an error that says so.
-    /// </summary>
-    internal LoomStore() { }
+    /// <summary>Creates the store for the services of a host, which are constructed before the replica is opened.</summary>
+    internal LoomStore(AwaitedReplica replica)
+        : this(new CallerAccess(replica)) { }
 
     /// <summary>Creates the store of the embedding process. Disposing of it closes the replica.</summary>
     internal LoomStore(StoreReplica replica)
         : this(new CallerAccess(replica)) { }
 
-    private LoomStore(CallerAccess access) => this.access = access;
+    private LoomStore(CallerAccess access) => Access = access;
 
     /// <inheritdoc/>
     public ILoomLeases Leases => leases ??= new LoomLeases(Access);
@@ -61,7 +56,7 @@ public sealed partial class LoomStore : ILoomReplica
     public LoomStatus Status => Replica.Status;
 
     /// <inheritdoc/>
-    public TimeProvider Time => Volatile.Read(ref access)?.Replica.Time ?? TimeBeforeOpen;
+    public TimeProvider Time => IsOpen ? Replica.Time : TimeBeforeOpen;
 
     /// <inheritdoc/>
     public JsonSerializerOptions? JsonOptions => JsonOfHost is { } host ? host.Value : Replica.Options.JsonOptions;
@@ -78,12 +73,15 @@ public sealed partial class LoomStore : ILoomReplica
     /// </summary>
     internal TimeProvider TimeBeforeOpen
     {
-        get => field ??= new StoreTime(() => (Volatile.Read(ref access)?.Replica.Time as StoreTime)?.Date);
+        get => field ??= new StoreTime(() => IsOpen ? (Replica.Time as StoreTime)?.Date : null);
         set;
     }
 
     /// <summary>True once the store has a replica. It stays true after the store is closed.</summary>
-    internal bool IsOpen => Volatile.Read(ref access) is not null;
+    internal bool IsOpen => Access.Awaited.IsOpen;
+
+    /// <summary>How far the host is with opening the replica, or null once that is open.</summary>
+    internal string? WhyNotOpen => IsOpen ? null : Access.Awaited.Reason;
 
     /// <summary>
     /// A description of what the store's host still waits for before it is ready, or null if nothing.
@@ -99,9 +97,11 @@ public sealed partial class LoomStore : ILoomReplica
 
     internal LoomImport Import => new(Access);
 
-    object ILoomStore.Shared => Replica;
+    object ILoomStore.Shared => Access.Awaited.Identity;
 
-    StoreHistory ILoomStore.History => Volatile.Read(ref access)?.Replica.Machine.History ?? StoreHistory.Endless;
+    bool ILoomStore.IsOpen => IsOpen;
+
+    StoreHistory ILoomStore.History => Access.Awaited.History;
 
     long ILoomStore.ClusterTime => Replica.LogTime;
 
@@ -116,16 +116,19 @@ public sealed partial class LoomStore : ILoomReplica
 
     ILoomStore ILoomKeys.Unfenced => this;
 
-    private CallerAccess Access => Volatile.Read(ref access) ?? throw NodeErrors.NotOpen();
+    private CallerAccess Access { get; }
+
+    ValueTask ILoomStore.WaitUntilOpenAsync(CancellationToken cancellationToken) =>
+        Access.WaitUntilOpenAsync(cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default)
+    public async ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default)
     {
+        await Access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         LoomStatus status = Status;
         RaftNodeStatus raft = status.Raft;
         Member? self = status.Listed.Find(raft.MemberId);
-        return new(
-            new StoreInfo
+        return new StoreInfo
             {
                 Revision = status.Revision,
                 Epoch = status.Epoch,
@@ -135,8 +138,7 @@ public sealed partial class LoomStore : ILoomReplica
                 Datacenter = self?.Datacenter ?? raft.ObserverDatacenter ?? "",
                 HasQuorum = status.HasQuorum,
                 QuotaBytes = status.QuotaBytes,
-            }
-        );
+            };
     }
 
     /// <inheritdoc/>
@@ -165,16 +167,13 @@ public sealed partial class LoomStore : ILoomReplica
         return name is not null ? (name, users.Revision) : null;
     }
 
-    /// <summary>Attaches the replica to a store that was created without one.</summary>
-    internal void Open(StoreReplica replica) => Volatile.Write(ref access, new CallerAccess(replica));
-
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
         // Only the store of the embedding process owns the replica. That of another identity has nothing to close.
-        if (Volatile.Read(ref access) is { Trusts: true } own)
+        if (IsOpen && Access.Trusts)
         {
-            return own.Replica.DisposeAsync();
+            return Replica.DisposeAsync();
         }
 
         return ValueTask.CompletedTask;

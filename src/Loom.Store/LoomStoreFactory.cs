@@ -1,5 +1,6 @@
 using System.Numerics;
 using Loom.Core.Diagnostics;
+using Loom.Core.Model;
 using Loom.Platform;
 using Loom.Platform.Tls;
 using Loom.Raft;
@@ -38,7 +39,17 @@ internal static class LoomStoreFactory
     // entries at a time.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
-    public static async ValueTask<StoreReplica> OpenAsync(LoomOptions options, CancellationToken cancellationToken)
+    /// <summary>Opens a replica.</summary>
+    /// <param name="options">The options, which are copied.</param>
+    /// <param name="progress">Is told each step.</param>
+    /// <param name="history">The first history of the replica, which callers that wait for it already hold.</param>
+    /// <param name="cancellationToken">Cancels the opening.</param>
+    public static async ValueTask<StoreReplica> OpenAsync(
+        LoomOptions options,
+        OpenProgress progress,
+        StoreHistory history,
+        CancellationToken cancellationToken
+    )
     {
         if (options.TestReplica is StoreReplica lent)
         {
@@ -59,6 +70,7 @@ internal static class LoomStoreFactory
 
         LoomStateMachine machine = new(new KeyIndex(), Records(copy, () => RecordRpc.Sources(Volatile.Read(ref node))))
         {
+            History = history,
             Audit = Audit(copy),
             IsTooLarge = scratch is null ? null : HeapRoom.IsTooLarge,
             Trimming = { Now = static () => MonotonicClock.Nanoseconds },
@@ -78,17 +90,23 @@ internal static class LoomStoreFactory
         raft.ParseLeaseScope = static prefixes => new LeasedKeys(prefixes);
         raft.ErasedRevision = () => machine.Directory.ErasedRevision;
         raft.KeptCopy = () => histories?.Kept?.Path;
+        copy.ShowRestore ??= step => progress.Begin(() => $"It {step ?? "opens the restored files"}");
         EventKeeper? events = null;
         try
         {
             raft.FormationCheck = await StartRestore
                 .RunAsync(copy, copy.LoggerFactory.CreateLogger(BackupEvents.Category), cancellationToken)
                 .ConfigureAwait(false);
+
+            // This logger bypasses the journal, where lines of progress would push out notable events.
+            using LoadMonitor load = new(progress, Log(options), cancellationToken);
+            machine.FollowLoad = load.Follow;
             node = await RaftNode.OpenAsync(raft, machine, cancellationToken).ConfigureAwait(false);
             RecordRpc.Serve(node.Rpc, machine);
 
             // Only now is the directory locked and final, because a damaged one has been moved aside.
             events = new EventKeeper(journal, node, copy);
+            progress.Begin(() => ReplayStep(node.Status, node.RecoveredCommitIndex));
             await WaitUntilReplayedAsync(node, cancellationToken).ConfigureAwait(false);
             if (scratch is null && copy.InitialCluster.Count <= 1 && IsAlone(node))
             {
@@ -117,6 +135,7 @@ internal static class LoomStoreFactory
             EraseProgress.Serve(replica, () => BackupSettings.HavePlace(copy) ? BackupSettings.StorageOf(copy) : null);
             LostWritesNotice.Serve(node.Rpc, replica.RaiseLostWritesAsync);
             replica.Backups = BackupSettings.HavePlace(copy) ? new Archiver(replica, node) : null;
+            load.NoteOpen();
             return replica;
         }
         catch (Exception exception)
@@ -271,6 +290,13 @@ internal static class LoomStoreFactory
     /// </summary>
     private static bool HasState(RaftNodeStatus status) =>
         status.AppliedIndex > 0 && status.Role != ReplicaRole.Learner;
+
+    private static string ReplayStep(RaftNodeStatus status, long committed) =>
+        status.Problem is { } problem
+            ? $"It waits: {problem.TrimEnd('.')}"
+            : FormattableString.Invariant(
+                $"It has applied {status.AppliedIndex:N0} of {Math.Max(committed, status.CommitIndex):N0} entries of its log"
+            );
 
     /// <summary>
     /// Waits until a restarted member has replayed all that it knew to be committed, so that a local read never sees a

@@ -13,7 +13,6 @@ namespace Loom;
 /// </remarks>
 internal static class Readiness
 {
-    public const string NotOpen = "The store is not open yet.";
     public const string NoLeader =
         "No leader with a quorum is known: writes and linearizable reads wait; local reads work.";
 
@@ -27,14 +26,9 @@ internal static class Readiness
             return "This member is stopping.";
         }
 
-        if (store is LoomStore { Awaited: { } awaited })
+        if ((store.WhyNotOpen() ?? (store as LoomStore)?.Awaited) is { } awaited)
         {
             return awaited;
-        }
-
-        if (store is LoomStore { IsOpen: false })
-        {
-            return NotOpen;
         }
 
         RaftNodeStatus raft = store.Status.Raft;
@@ -96,6 +90,11 @@ internal static class Readiness
     /// </summary>
     public static string? ReadRefusal(ILoomReplica store)
     {
+        if (store.WhyNotOpen() is { } opening)
+        {
+            return opening;
+        }
+
         try
         {
             _ = store.Get(AnyKey);

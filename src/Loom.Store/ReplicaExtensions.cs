@@ -17,6 +17,12 @@ internal static class ReplicaExtensions
         public MemberRpc Rpc => ((LoomCluster)cluster).Rpc;
     }
 
+    /// <summary>
+    /// Returns how far the host is with opening the store, or null once it is open. A probe must ask this first,
+    /// because all other members of the store wait for the opening.
+    /// </summary>
+    public static string? WhyNotOpen(this ILoomReplica store) => (store as LoomStore)?.WhyNotOpen;
+
     public static LoomWatchStream OpenWatches(this ILoomReplica store, WatchShare? share = null) =>
         ((LoomStore)store).OpenWatches(share);
 

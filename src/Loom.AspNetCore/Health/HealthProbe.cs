@@ -18,10 +18,10 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
     }
 
     /// <summary>
-    /// Whether the store is open. It is not while a host waits for another process to release the data directory. The
-    /// member is then alive, but not ready.
+    /// Whether the store is open. It is not while a host loads it, or waits for another process to release the data
+    /// directory. The member is then alive, but not ready.
     /// </summary>
-    public bool IsOpen => Status is not null;
+    public bool IsOpen => store.WhyNotOpen() is null;
 
     /// <summary>Why a client should prefer another server if it has one, or null.</summary>
     public string? Refusal => Readiness.Refusal(store, Stopping) ?? Readiness.OwnStall(store.Status.Raft);
@@ -40,20 +40,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
 
     public bool IsLearner => Status?.Raft.Role == ReplicaRole.Learner;
 
-    private LoomStatus? Status
-    {
-        get
-        {
-            try
-            {
-                return store.Status;
-            }
-            catch (LoomException exception) when (exception.Code == LoomErrorCode.Stopped)
-            {
-                return null;
-            }
-        }
-    }
+    private LoomStatus? Status => IsOpen ? store.Status : null;
 
     /// <summary>
     /// Returns etcd's name for an active alarm that makes calls of clients fail here, or null if there is none. Alarms

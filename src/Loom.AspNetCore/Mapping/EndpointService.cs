@@ -53,7 +53,7 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
     }
 
     /// <summary>
-    /// Starts the API if the store is open. Returns false while another process still holds the data directory.
+    /// Starts the API if the store is open. Returns false while the host still opens it.
     /// </summary>
     private bool TryStart(HostedApi api)
     {

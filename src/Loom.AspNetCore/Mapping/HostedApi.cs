@@ -11,6 +11,7 @@ using Loom.AspNetCore.Metrics;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
+using Loom.Store.Model;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing.Patterns;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
@@ -25,6 +26,9 @@ namespace Loom.AspNetCore.Mapping;
 /// </summary>
 internal sealed class HostedApi : IAsyncDisposable
 {
+    /// <summary>The starts of the routes that are served before the store is open.</summary>
+    private static readonly string[] ProbeRoutes = ["/livez", "/readyz", "/health", "/lb/", "/version", "/grpc.health."];
+
     private readonly ClientEndpoint endpoint;
     private readonly ILoomReplica store;
     private readonly ServiceProvider services;
@@ -85,6 +89,11 @@ internal sealed class HostedApi : IAsyncDisposable
                 method.Length > 0
                 || pattern.RawText == LoomDashboard.Route
                 || JsonGateway.Routes.Contains(pattern.RawText);
+            if (!IsProbe(pattern.RawText!))
+            {
+                serve = OnlyWhenOpen(serve, isCall: isApi && pattern.RawText != LoomDashboard.Route);
+            }
+
             group.Map(pattern, context => AdmitAsync(context, isApi, serve)).WithDisplayName("Loom " + pattern.RawText);
         }
 
@@ -135,6 +144,28 @@ internal sealed class HostedApi : IAsyncDisposable
         own.Configure<GrpcServiceOptions>(grpc => grpc.IgnoreUnknownServices = true);
         return own.BuildServiceProvider();
     }
+
+    private static bool IsProbe(string route) =>
+        ProbeRoutes.Any(probe => route.StartsWith(probe, StringComparison.Ordinal));
+
+    /// <summary>
+    /// Refuses the requests of a route while the store is not open. They do not wait, because a client that is refused
+    /// tries the next member at once.
+    /// </summary>
+    /// <param name="serve">Serves the route.</param>
+    /// <param name="isCall">True for gRPC and the JSON gateway, and false for a page.</param>
+    private RequestDelegate OnlyWhenOpen(RequestDelegate serve, bool isCall) =>
+        context =>
+        {
+            if (store.WhyNotOpen() is not { } progress)
+            {
+                return serve(context);
+            }
+
+            return isCall
+                ? CallGate.RefuseAsync(context, EtcdError.From(NodeErrors.StillOpening(progress)))
+                : HealthEndpoints.WriteTextAsync(context, StatusCodes.Status503ServiceUnavailable, progress + "\n");
+        };
 
     /// <summary>
     /// Passes a request through the gate. Probes and metrics show no keys, so they need no protection.

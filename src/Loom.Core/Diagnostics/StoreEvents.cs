@@ -61,6 +61,8 @@ internal static class StoreEvents
     public static readonly EventId Erased = new(3052, nameof(Erased));
     public static readonly EventId RecordFileDeleted = new(3053, nameof(RecordFileDeleted));
     public static readonly EventId SlowQuery = new(3054, nameof(SlowQuery));
+    public static readonly EventId Loading = new(3055, nameof(Loading));
+    public static readonly EventId Loaded = new(3056, nameof(Loaded));
     public static readonly EventId ErrorDropped = new(3062, nameof(ErrorDropped));
     public static readonly EventId PausedAfterRestore = new(3070, nameof(PausedAfterRestore));
     public static readonly EventId ResumedAfterRestore = new(3071, nameof(ResumedAfterRestore));

@@ -13,9 +13,9 @@ namespace Loom.Core.Hosting;
 /// <remarks>
 /// A class that does not fit, or an index that could never serve, fails the host's start, so that a rolling deployment halts at its
 /// first server. But a host must also start without a quorum, which it may be needed for. So the start waits only briefly, and a
-/// later refusal stops the host.
+/// later refusal stops the host. If the store opens after the start, the brief wait comes before the host is ready.
 /// </remarks>
-internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> maps, Task opened, ILoggerFactory? logs)
+internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> maps, IStoreOpening? opening, ILoggerFactory? logs)
     : BackgroundService
 {
     private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(2);
@@ -31,15 +31,9 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
             map.Shape.Prepare();
         }
 
-        using CancellationTokenSource brief = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        brief.CancelAfter(MaxStartDelay);
-        try
+        if (opening?.TryDefer(CheckBrieflyAsync) != true)
         {
-            await CheckAsync(brief.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            // The check goes on in the background.
+            await CheckBrieflyAsync(cancellationToken).ConfigureAwait(false);
         }
 
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
@@ -49,6 +43,7 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
     {
         try
         {
+            await (opening?.Opened ?? Task.CompletedTask).WaitAsync(stoppingToken).ConfigureAwait(false);
             await CheckAsync(stoppingToken).ConfigureAwait(false);
             await Task.WhenAll(maps.Select(map => DeploymentOf(map).RunAsync(stoppingToken))).ConfigureAwait(false);
         }
@@ -61,11 +56,24 @@ internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> m
     private IndexDeployment DeploymentOf(MapIndexes map) =>
         new(store, map, log) { Modules = [.. maps.Where(other => other.Name == map.Name)] };
 
+    private async Task CheckBrieflyAsync(CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource brief = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        brief.CancelAfter(MaxStartDelay);
+        try
+        {
+            await CheckAsync(brief.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // The check goes on in the background.
+        }
+    }
+
     private async Task CheckAsync(CancellationToken ct)
     {
         if (!isChecked)
         {
-            await opened.WaitAsync(ct).ConfigureAwait(false);
             await Task.WhenAll(maps.Select(map => CheckShapeAsync(map, ct))).ConfigureAwait(false);
             await IndexAdmission.RequireAsync(store, maps, ct).ConfigureAwait(false);
             isChecked = true;

@@ -5,6 +5,13 @@ namespace Loom.Core.Hosting;
 /// </summary>
 internal interface IStoreOpening
 {
-    /// <summary>Completes when the store is open. That is after the host's start if the directory was in use.</summary>
+    /// <summary>Completes when the store is open. That is after the host's start if the opening is slow.</summary>
     Task Opened { get; }
+
+    /// <summary>
+    /// Makes a check the last step of a slow opening. The host is not ready before the check has passed, and ends with
+    /// its error if it fails.
+    /// </summary>
+    /// <returns>False if the store is open already, so that the caller must run the check itself.</returns>
+    bool TryDefer(Func<CancellationToken, Task> check);
 }

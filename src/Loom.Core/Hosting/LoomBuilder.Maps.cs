@@ -76,6 +76,6 @@ public sealed partial class LoomBuilder
     private DeclaredMaps Maintain(IServiceProvider provider, string key)
     {
         MapIndexes[] maps = [.. provider.GetKeyedServices<ILoomMap>(key).Select(map => map.Indexes)];
-        return new DeclaredMaps(GetStore(provider), maps, OpenedOf(provider), provider.GetService<ILoggerFactory>());
+        return new DeclaredMaps(GetStore(provider), maps, OpeningOf(provider), provider.GetService<ILoggerFactory>());
     }
 }

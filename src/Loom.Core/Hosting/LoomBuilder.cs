@@ -96,8 +96,8 @@ public sealed partial class LoomBuilder
     /// </summary>
     /// <remarks>
     /// The settings are there once the store is open, which is after the host was built and before hosted services
-    /// start. What is read while the host is built comes from its other sources. A member that has no data yet gets the
-    /// settings later (<see cref="LoomConfigurationOptions.WaitForFirstLoad"/>). See
+    /// start. What is read while the host is built comes from its other sources. A member that has no data yet, or
+    /// loads a large store, gets the settings later (<see cref="LoomConfigurationOptions.WaitForFirstLoad"/>). See
     /// <see cref="LoomConfigurationOptions"/> for what happens to values that cannot be read, and without a quorum.
     /// </remarks>
     /// <param name="configuration">The host's configuration, such as <c>builder.Configuration</c>.</param>
@@ -121,5 +121,8 @@ public sealed partial class LoomBuilder
         name is null ? provider.GetRequiredService<ILoomStore>() : provider.GetRequiredKeyedService<ILoomStore>(name);
 
     internal Task OpenedOf(IServiceProvider provider) =>
-        provider.GetKeyedService<IStoreOpening>(StoreServices.KeyOf(Name))?.Opened ?? Task.CompletedTask;
+        OpeningOf(provider)?.Opened ?? Task.CompletedTask;
+
+    private IStoreOpening? OpeningOf(IServiceProvider provider) =>
+        provider.GetKeyedService<IStoreOpening>(StoreServices.KeyOf(Name));
 }

@@ -161,7 +161,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.NotInitialized,
             "no data yet",
-            "This member has no data yet. It is waiting for its cluster to form, or copying data from another member. Or an import from etcd has not finished.",
+            "This member has no data yet. It is loading its data, waiting for its cluster to form, or copying data from another member. Or an import from etcd has not finished.",
             "Ask another member until then; loom status shows which ones respond."
         ),
         new(

@@ -49,6 +49,7 @@ internal sealed class IdBlocks
             return ready;
         }
 
+        await store.WaitUntilOpenAsync(ct).ConfigureAwait(false);
         await reservations.EnterAsync(name, CommitLoop.DefaultTimeout, ct).ConfigureAwait(false);
         try
         {

@@ -70,9 +70,14 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
         }
     }
 
-    /// <summary>Throws ShapeMismatch unless the map object may read and delete. On a replica it never waits.</summary>
+    /// <summary>Throws ShapeMismatch unless the map object may read and delete. On an open replica it never waits.</summary>
     public Task CheckReadAsync(ILoomStore store, bool hasRecord, CancellationToken ct = default)
     {
+        if (!store.IsOpen)
+        {
+            return CheckReadWhenOpenAsync(store, hasRecord, ct);
+        }
+
         if (store is not ILoomLocalStore && !Allows(store, UseOf(hasRecord)))
         {
             return CheckOf(store).CompareAsync(store, UseOf(hasRecord), ReadConsistency.Local, ct);
@@ -115,8 +120,17 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     /// <param name="store">The store.</param>
     /// <param name="pauseAfter">Returns the pause before a retry, or null to throw the error. Without it there is no retry.</param>
     /// <param name="ct">Stops the waiting.</param>
-    public Task CheckWriteAsync(ILoomStore store, Func<LoomException, TimeSpan?>? pauseAfter, CancellationToken ct) =>
-        RetryAsync(() => CheckOf(store).RecordAsync(store, ct), pauseAfter, ct);
+    public async Task CheckWriteAsync(ILoomStore store, Func<LoomException, TimeSpan?>? pauseAfter, CancellationToken ct)
+    {
+        await store.WaitUntilOpenAsync(ct).ConfigureAwait(false);
+        await RetryAsync(() => CheckOf(store).RecordAsync(store, ct), pauseAfter, ct).ConfigureAwait(false);
+    }
+
+    private async Task CheckReadWhenOpenAsync(ILoomStore store, bool hasRecord, CancellationToken ct)
+    {
+        await store.WaitUntilOpenAsync(ct).ConfigureAwait(false);
+        CheckRead(store, hasRecord);
+    }
 
     private static TimeSpan? PauseIfTransient(LoomException error) => error.IsTransient ? RetryAfter : null;
 

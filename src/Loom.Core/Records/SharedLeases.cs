@@ -107,6 +107,7 @@ internal sealed class SharedLeases
     )
     {
         ct.ThrowIfCancellationRequested();
+        await store.WaitUntilOpenAsync(ct).ConfigureAwait(false);
         long clusterTime = store.ClusterTime;
         Shared lease = Take(store, map, timeToLive.TotalSeconds, traits, clusterTime);
         return await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);

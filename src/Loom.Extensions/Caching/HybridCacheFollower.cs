@@ -28,8 +28,8 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
     private Task following = Task.CompletedTask;
 
     /// <summary>
-    /// Starts to watch the cache's keys for changes by other servers. The store is open by now, and no service has
-    /// started that could read the cache.
+    /// Starts to watch the cache's keys for changes by other servers. No service has started yet that could read the
+    /// cache.
     /// </summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
@@ -60,6 +60,7 @@ internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider ser
 
     private async Task RunAsync(CancellationToken stopped)
     {
+        await cache.WaitUntilOpenAsync(stopped).ConfigureAwait(false);
         string? said = null;
         while (true)
         {

@@ -32,6 +32,9 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
 
     public long Now => time.GetUtcNow().UtcTicks;
 
+    /// <inheritdoc cref="ILoomStore.WaitUntilOpenAsync"/>
+    public ValueTask WaitUntilOpenAsync(CancellationToken token) => store.WaitUntilOpenAsync(token);
+
     public byte[]? Get(string key) => GetAsync(key).GetAwaiter().GetResult();
 
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) =>
@@ -85,6 +88,7 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
         token.ThrowIfCancellationRequested();
         if (!LocalRemoval.Takes(key))
         {
+            await store.WaitUntilOpenAsync(token).ConfigureAwait(false);
             long now = Now;
 
             // Encoded now: after a cancellation the caller may reuse its buffer, and the write goes on.

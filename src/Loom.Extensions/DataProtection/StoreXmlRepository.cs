@@ -12,7 +12,7 @@ namespace Loom.Extensions.DataProtection;
 /// Stores the key ring of Data Protection, with one key of the store for each XML element. The interface is
 /// synchronous, so calls block their thread, for <c>LoomOptions.RequestTimeout</c> at most.
 /// </summary>
-internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogger log) : IDeletableXmlRepository
+internal sealed class StoreXmlRepository(ILoomStore store, string prefix, KeyRingPreload preload, ILogger log) : IDeletableXmlRepository
 {
     public IReadOnlyCollection<XElement> GetAllElements() => [.. Read().Select(Parse)];
 
@@ -63,6 +63,14 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
     /// </summary>
     private IReadOnlyList<KeyValue> Read()
     {
+        if (preload.TryTake() && !store.IsOpen)
+        {
+            throw new LoomException(
+                LoomErrorCode.NotInitialized,
+                "The key ring is not preloaded, because the store is not open yet. Nothing needs to be done: Data Protection reads the ring when it is first used."
+            );
+        }
+
         RangeQuery all = new(KeyRange.Prefix(prefix));
         try
         {

@@ -286,6 +286,11 @@ public sealed partial class JobQueue
         }
 
         token.ThrowIfCancellationRequested();
+        if (store is not null)
+        {
+            await store.WaitUntilOpenAsync(token).ConfigureAwait(false);
+        }
+
         await Shared.RunAsync(add).WaitAsync(token).ConfigureAwait(false);
         return true;
     }

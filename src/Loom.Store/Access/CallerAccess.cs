@@ -26,6 +26,8 @@ internal sealed class CallerAccess
     /// </summary>
     private const int MaxTries = 8;
 
+    private readonly AwaitedReplica awaited;
+
     // Null stands for the embedding process itself, which has every right.
     private readonly LoomIdentity? identity;
 
@@ -38,12 +40,12 @@ internal sealed class CallerAccess
     /// Creates the access to a replica for the application that embeds it, whose calls are not checked.
     /// </summary>
     public CallerAccess(StoreReplica replica)
-        : this(replica, new PasswordHashes(replica.Options.PasswordCost), null) { }
+        : this(new AwaitedReplica(replica)) { }
 
-    private CallerAccess(StoreReplica replica, PasswordHashes passwords, LoomIdentity? identity)
+    /// <summary>Creates the access to a replica that may not be open yet. Without an identity, calls are not checked.</summary>
+    public CallerAccess(AwaitedReplica awaited, LoomIdentity? identity = null)
     {
-        Replica = replica;
-        Passwords = passwords;
+        this.awaited = awaited;
         this.identity = identity;
     }
 
@@ -53,11 +55,16 @@ internal sealed class CallerAccess
     /// </summary>
     private ClientWrite? Write { get; init; }
 
-    /// <summary>The replica that the calls go to.</summary>
-    public StoreReplica Replica { get; }
+    /// <summary>
+    /// The replica that the calls go to. Reading it blocks the thread while a host opens the replica. So an async call
+    /// starts with <see cref="WaitUntilOpenAsync"/>, or with a proposal, a barrier or a wait of this class.
+    /// </summary>
+    public StoreReplica Replica => awaited.Replica;
 
-    /// <summary>The password hasher, whose queue all callers share.</summary>
-    public PasswordHashes Passwords { get; }
+    public AwaitedReplica Awaited => awaited;
+
+    /// <inheritdoc cref="AwaitedReplica.Passwords"/>
+    public PasswordHashes Passwords => awaited.Passwords;
 
     /// <summary>True if the caller is the embedding process, whose calls are not checked.</summary>
     public bool Trusts => identity is null;
@@ -84,13 +91,16 @@ internal sealed class CallerAccess
     /// <summary>
     /// Returns an object through which another caller uses the same replica, with that caller's own rights.
     /// </summary>
-    public CallerAccess As(LoomIdentity caller) => new(Replica, Passwords, caller);
+    public CallerAccess As(LoomIdentity caller) => new(awaited, caller);
 
     /// <summary>
     /// Returns a copy of this object for one write that a remote client has numbered itself, so that a retry of the
     /// write is applied only once.
     /// </summary>
-    public CallerAccess For(ClientWrite write) => new(Replica, Passwords, identity) { Write = write };
+    public CallerAccess For(ClientWrite write) => new(awaited, identity) { Write = write };
+
+    /// <inheritdoc cref="AwaitedReplica.WaitAsync"/>
+    public ValueTask WaitUntilOpenAsync(CancellationToken cancellationToken) => awaited.WaitAsync(cancellationToken);
 
     /// <summary>
     /// Throws if the embedding process calls after it has disposed of the store, which is a bug of that process. Other
@@ -115,6 +125,11 @@ internal sealed class CallerAccess
     /// <summary>Checks the form of a command and the caller's rights, proposes it, and returns its result.</summary>
     public ValueTask<ProposalResult> ProposeAsync(Command command, CancellationToken cancellationToken)
     {
+        if (!awaited.IsOpen)
+        {
+            return ProposeWhenOpenAsync(command, cancellationToken);
+        }
+
         ThrowIfDisposed();
 
         // This check costs no more than reading the request did. Costlier checks wait until the caller is known.
@@ -152,10 +167,17 @@ internal sealed class CallerAccess
     /// Waits until this replica has applied all that was committed before the call. It does not check the caller. It is
     /// meant for rare calls, so it takes no read lease.
     /// </summary>
-    public ValueTask BarrierAsync(CancellationToken cancellationToken)
+    public async ValueTask BarrierAsync(CancellationToken cancellationToken)
     {
+        await WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         ThrowIfDisposed();
-        return Replica.ConfirmAsync(cancellationToken);
+        await Replica.ConfirmAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    private async ValueTask<ProposalResult> ProposeWhenOpenAsync(Command command, CancellationToken cancellationToken)
+    {
+        await WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
+        return await ProposeAsync(command, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -202,10 +224,25 @@ internal sealed class CallerAccess
     /// <inheritdoc cref="WaitAsync(ReadConsistency, CancellationToken)"/>
     public ValueTask WaitAsync(ReadConsistency consistency, ReadScope scope, CancellationToken cancellationToken)
     {
+        if (!awaited.IsOpen)
+        {
+            return WaitWhenOpenAsync(consistency, scope, cancellationToken);
+        }
+
         ThrowIfDisposed();
         return identity is not { Token: not null } and not { Statement: not null }
             ? Replica.WaitAsync(consistency, scope, cancellationToken)
             : WaitForTokenAsync(consistency, scope, cancellationToken);
+    }
+
+    private async ValueTask WaitWhenOpenAsync(
+        ReadConsistency consistency,
+        ReadScope scope,
+        CancellationToken cancellationToken
+    )
+    {
+        await WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
+        await WaitAsync(consistency, scope, cancellationToken).ConfigureAwait(false);
     }
 
     private async ValueTask WaitForTokenAsync(

@@ -19,6 +19,7 @@ internal static class CallerAudit
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
+        await access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         access.ThrowIfClosed();
         if (!query.LocalOnly)
         {

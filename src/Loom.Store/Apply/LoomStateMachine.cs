@@ -117,7 +117,14 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// Identifies the sequence of revisions that this replica follows. A cluster that is restored from a backup has
     /// another such sequence. The old one is ended before a reader can see a state of the new one.
     /// </summary>
-    public StoreHistory History => history;
+    public StoreHistory History
+    {
+        get => history;
+        init => history = value;
+    }
+
+    /// <summary>Wraps the rebuild of <see cref="Open"/>, to report its progress or to cancel it.</summary>
+    public Func<IRecordRebuild, IRecordRebuild> FollowLoad { get; set; } = static rebuild => rebuild;
 
     /// <summary>The watches on this member.</summary>
     public WatchHub Watches { get; }
@@ -237,7 +244,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         {
             kept = StateHeader.Decode(stored.State.Span);
             rebuilt = new IndexRebuild(kept);
-            return rebuilt;
+            return FollowLoad(rebuilt);
         });
         if (opened.State is not { } found)
         {

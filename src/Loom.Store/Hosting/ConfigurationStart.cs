@@ -6,7 +6,7 @@ namespace Loom.Store.Hosting;
 
 /// <summary>Loads the configuration sources of a host that read their values from the store.</summary>
 /// <remarks>
-/// A member that has its data loads them before any other service starts. A new member, or one whose cluster has not
+/// A member that has its data loads them as soon as its store is open. A new member, or one whose cluster has not
 /// formed, loads them as soon as it can, and the host starts meanwhile. Its port has to open, because an orchestrator
 /// that starts servers one by one would otherwise never start the other members that the cluster waits for. Until the
 /// sources are loaded, the readiness check says what the host is waiting for.

@@ -37,19 +37,17 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request,
         string? refusal = request switch
         {
             LoomHealthProbe.Live => status?.Raft.Failure is { } failure ? $"This member failed: {failure}" : null,
-            LoomHealthProbe.Quorum => WriteRefusal(status?.Raft),
+            LoomHealthProbe.Quorum => status is null ? start.Replica.Reason : WriteRefusal(status.Raft),
             _ => await start.Probe.RefusalAsync(isStopping, cancellationToken).ConfigureAwait(false),
         };
         SortedDictionary<string, object>? data = status is null ? null : Data(status);
         return refusal is null
-            ? HealthCheckResult.Healthy(status?.FaultTolerance ?? "The store is being opened.", data)
+            ? HealthCheckResult.Healthy(status?.FaultTolerance ?? start.Replica.Reason, data)
             : HealthCheckResult.Unhealthy(refusal, null, data);
     }
 
-    private static string? WriteRefusal(RaftNodeStatus? raft) =>
-        raft is null
-            ? Readiness.NotOpen
-            : Readiness.QuorumRefusal(raft) ?? (raft.ExpectsLeader ? null : Readiness.NoLeader);
+    private static string? WriteRefusal(RaftNodeStatus raft) =>
+        Readiness.QuorumRefusal(raft) ?? (raft.ExpectsLeader ? null : Readiness.NoLeader);
 
     private static SortedDictionary<string, object> Data(LoomStatus status)
     {

@@ -1,8 +1,10 @@
 using System.Diagnostics;
+using System.Runtime.ExceptionServices;
 using Loom.Core.Diagnostics;
 using Loom.Core.Hosting;
 using Loom.Raft;
 using Loom.Raft.Options;
+using Loom.Store.Replica;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -10,55 +12,70 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Store.Hosting;
 
 /// <summary>
-/// Opens the store before any other service of the host starts, and closes it after all have stopped. Closing hands
-/// leadership over to another member.
+/// Opens the store when the host starts, and closes it after all other services have stopped. Closing hands leadership
+/// over to another member.
 /// </summary>
 /// <remarks>
-/// If another process holds the data directory, the host starts without the store and is not ready until the directory
-/// is free. It cannot wait, because in an overlapped restart the old process is stopped only after the new one has
-/// started.
+/// <para>A quick opening ends before any other service starts, and its errors fail the start. A slow one goes on beside
+/// the running host, which is live but not ready until then. Its errors stop the host.</para>
+/// <para>The host cannot wait for a large store, because a liveness probe would end it at each start. Nor can it wait
+/// for another process to release the data directory, because in an overlapped restart the old process is stopped only
+/// after the new one has started.</para>
 /// </remarks>
 internal sealed class LoomHostedService(
     StoreStart start,
     Func<LoomOptions> readOptions,
     IEnumerable<StoreConfigurationSource> configurations,
     IHostApplicationLifetime? lifetime
-) : IHostedLifecycleService, IDisposable
+) : IHostedLifecycleService, IAsyncDisposable
 {
     private static readonly TimeSpan LockInterval = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How long the start waits for an opening that is not known to be slow, such as a replay or a restore.</summary>
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// How long a stop waits for a cancelled opening. A step that takes longer closes the files when it ends. If the
+    /// process exits before that, the data is as safe as after a kill.
+    /// </summary>
+    private static readonly TimeSpan MaxStopDelay = TimeSpan.FromSeconds(5);
+
+    // The token source has no timer, so cancelling it is enough.
     private readonly CancellationTokenSource stop = new();
     private Task opening = Task.CompletedTask;
     private Task configuring = Task.CompletedTask;
+    private Task? ending;
+    private volatile Exception? lateFailure;
 
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         LoomOptions options = readOptions();
-        if (
-            await TryOpenAsync(options, options.DirectoryLockTimeout > TimeSpan.Zero, cancellationToken)
-                .ConfigureAwait(false)
-        )
+        OpenProgress progress = new();
+        if (options.TestReplica is null)
         {
-            await ConfigureAsync(options, cancellationToken).ConfigureAwait(false);
+            start.Replica.Begin(progress, options.RequestTimeout);
+        }
+
+        // Services that wait for the store would hold up the stop, so the opening ends before they are stopped.
+        _ = lifetime?.ApplicationStopping.Register(Cancel);
+        opening = OpenAsync(options, progress, stop.Token);
+        using (cancellationToken.Register(Cancel))
+        {
+            // With WaitForFirstLoad this wait has no limit of its own. The host's startup timeout ends it.
+            Task enough = configurations.Any(source => source.WaitForFirstLoad)
+                ? opening
+                : Task.WhenAny(opening, progress.FoundSlow).WaitAsync(MaxStartDelay, CancellationToken.None);
+            await enough.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        if (opening.IsCompleted)
+        {
+            await opening.ConfigureAwait(false);
             return;
         }
 
-        start.Store.Awaited = $"Another process holds the data directory {options.DataDirectory}.";
-        Log(options)
-            .LogWarning(
-                StoreEvents.DirectoryAwaited,
-                "Another process holds the data directory {Directory}. This one waits up to {Timeout} for it, and is not ready until then",
-                options.DataDirectory,
-                OptionText.Duration(options.DirectoryLockTimeout)
-            );
-        if (configurations.Any(source => source.WaitForFirstLoad))
-        {
-            await OpenWhenFreeAsync(options, cancellationToken).ConfigureAwait(false);
-        }
-        else
-        {
-            opening = OpenOrStopHostAsync(options, stop.Token);
-        }
+        opening = StopHostOnFailureAsync(opening, options);
+        cancellationToken.ThrowIfCancellationRequested();
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -74,60 +91,108 @@ internal sealed class LoomHostedService(
     /// process with an error, as a failed start does.</exception>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        await stop.CancelAsync().ConfigureAwait(false);
-        await opening.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await configuring.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await DisposeAsync().ConfigureAwait(false);
         await start.DisposeAsync().ConfigureAwait(false);
-        if (opening.IsFaulted)
+        if (lateFailure is { } failure)
         {
-            await opening.ConfigureAwait(false);
+            ExceptionDispatchInfo.Throw(failure);
         }
     }
 
-    // A host may be disposed of without a stop. The token source has no timer, so cancelling it is enough.
-    public void Dispose() => stop.Cancel();
+    /// <summary>Ends the opening, also in a host that is disposed of without a stop.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        Cancel();
+        ending ??= Task.WhenAll(opening, configuring).WaitAsync(MaxStopDelay);
+        await ending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     private static ILogger Log(LoomOptions options, string category = "Loom.Store") =>
         options.LoggerFactory?.CreateLogger(category) ?? NullLogger.Instance;
 
-    /// <summary>
-    /// Opens the store. Returns false if another process holds the data directory and <paramref name="mayWait"/> is
-    /// true.
-    /// </summary>
-    private async Task<bool> TryOpenAsync(LoomOptions options, bool mayWait, CancellationToken cancellationToken)
+    private void Cancel()
     {
-        try
-        {
-            start.Store.Open(await LoomStoreFactory.OpenAsync(options, cancellationToken).ConfigureAwait(false));
-            return true;
-        }
-        catch (LoomException exception)
-            when (mayWait && exception.InnerException is RaftException { IsDirectoryInUse: true })
-        {
-            return false;
-        }
+        start.Replica.Fail(new OperationCanceledException());
+        stop.Cancel();
     }
 
-    private async Task OpenWhenFreeAsync(LoomOptions options, CancellationToken cancellationToken)
+    private async Task OpenAsync(LoomOptions options, OpenProgress progress, CancellationToken cancellationToken)
     {
-        long began = Stopwatch.GetTimestamp();
-        bool mayWait;
-        do
+        StoreReplica replica;
+        try
         {
-            await Task.Delay(LockInterval, cancellationToken).ConfigureAwait(false);
-            mayWait = Stopwatch.GetElapsedTime(began) < options.DirectoryLockTimeout;
-        } while (!await TryOpenAsync(options, mayWait, cancellationToken).ConfigureAwait(false));
+            replica = await OpenWhenFreeAsync(options, progress, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception exception)
+        {
+            start.Replica.Fail(exception);
+            throw;
+        }
+
+        start.Store.Awaited = "The store is open, and the host checks its maps and loads its configuration.";
+        if (!start.Replica.TryComplete(replica))
+        {
+            await replica.DisposeAsync().ConfigureAwait(false);
+            throw new OperationCanceledException(cancellationToken);
+        }
+
+        await start.RunChecksAsync(cancellationToken).ConfigureAwait(false);
         await ConfigureAsync(options, cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task OpenOrStopHostAsync(LoomOptions options, CancellationToken stopped)
+    /// <summary>Opens the replica, and tries again while another process holds the data directory.</summary>
+    private async Task<StoreReplica> OpenWhenFreeAsync(
+        LoomOptions options,
+        OpenProgress progress,
+        CancellationToken cancellationToken
+    )
+    {
+        long began = Stopwatch.GetTimestamp();
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            bool mayWait = Stopwatch.GetElapsedTime(began) < options.DirectoryLockTimeout;
+            try
+            {
+                return await LoomStoreFactory
+                    .OpenAsync(options, progress, start.Replica.History, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (LoomException exception)
+                when (mayWait && exception.InnerException is RaftException { IsDirectoryInUse: true })
+            {
+                if (isFirst)
+                {
+                    NoteDirectoryInUse(options, progress);
+                }
+            }
+
+            await Task.Delay(LockInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private static void NoteDirectoryInUse(LoomOptions options, OpenProgress progress)
+    {
+        progress.Begin(() => $"Another process holds the data directory {options.DataDirectory}");
+        Log(options)
+            .LogWarning(
+                StoreEvents.DirectoryAwaited,
+                "Another process holds the data directory {Directory}. This one waits up to {Timeout} for it, and is not ready until then",
+                options.DataDirectory,
+                OptionText.Duration(options.DirectoryLockTimeout)
+            );
+        progress.NoteSlow();
+    }
+
+    private async Task StopHostOnFailureAsync(Task slow, LoomOptions options)
     {
         try
         {
-            await OpenWhenFreeAsync(options, stopped).ConfigureAwait(false);
+            await slow.ConfigureAwait(false);
         }
-        catch (Exception exception) when (!stopped.IsCancellationRequested)
+        // The host may be stopping already, because a service that waited has got the same error.
+        catch (Exception exception) when (exception is not OperationCanceledException || !stop.IsCancellationRequested)
         {
+            lateFailure = exception;
             Log(options)
                 .LogCritical(
                     StoreEvents.OpenFailed,
@@ -135,7 +200,6 @@ internal sealed class LoomHostedService(
                     exception.Message
                 );
             lifetime?.StopApplication();
-            throw;
         }
     }
 
@@ -149,10 +213,8 @@ internal sealed class LoomHostedService(
         }
 
         StoreConfigurationSource[] first = [.. later.Where(source => source.WaitForFirstLoad)];
-
-        // This wait has no limit of its own. The host's startup timeout ends it.
         await configuration.EndAsync(first, cancellationToken).ConfigureAwait(false);
-        configuring = configuration.EndAsync([.. later.Except(first)], stop.Token);
+        configuring = configuration.EndAsync([.. later.Except(first)], cancellationToken);
         start.SetOpened();
     }
 }

@@ -10,7 +10,8 @@ public static class LoomServiceCollectionExtensions
 {
     /// <summary>
     /// Adds a store that runs in this process, which services get as <see cref="ILoomStore"/> or
-    /// <see cref="ILoomReplica"/>. It opens before the other hosted services start, and closes after they have stopped.
+    /// <see cref="ILoomReplica"/>. It opens when the host starts, and closes after the other hosted services have
+    /// stopped. The host starts while a large store loads, and calls of the store wait for the load.
     /// </summary>
     /// <param name="services">The services of the host.</param>
     /// <param name="configure">Sets the options, which are validated when the host starts. By default the store is a

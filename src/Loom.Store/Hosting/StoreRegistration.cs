@@ -1,4 +1,5 @@
 using Loom.Core.Hosting;
+using Loom.Store.Access;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -21,6 +22,7 @@ internal static class StoreRegistration
     {
         LoomBuilder.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(services);
+        HostWork.Enter();
         string key = KeyOf(name);
         if (!services.Any(service => service.ServiceType == typeof(StoreStart) && key.Equals(service.ServiceKey)))
         {
@@ -81,12 +83,17 @@ internal static class StoreRegistration
             );
         }
 
-        services.AddSingleton<IHostedService>(provider => new LoomHostedService(
-            StartOf(provider, name),
-            () => OptionsOf(provider, name),
-            provider.GetKeyedServices<StoreConfigurationSource>(key),
-            provider.GetService<IHostApplicationLifetime>()
-        ));
+        services.AddSingleton<IHostedService>(provider =>
+        {
+            // The host calls this in the method that starts its services, which need not be the caller of AddLoom.
+            HostWork.Enter();
+            return new LoomHostedService(
+                StartOf(provider, name),
+                () => OptionsOf(provider, name),
+                provider.GetKeyedServices<StoreConfigurationSource>(key),
+                provider.GetService<IHostApplicationLifetime>()
+            );
+        });
     }
 
     private static void AddHealthChecks(IServiceCollection services, string? name)

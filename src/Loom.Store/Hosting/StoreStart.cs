@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Loom.Core.Hosting;
+using Loom.Store.Access;
 
 namespace Loom.Store.Hosting;
 
@@ -9,11 +10,13 @@ namespace Loom.Store.Hosting;
 /// </summary>
 internal sealed class StoreStart : IStoreOpening, IAsyncDisposable
 {
+    private readonly Lock gate = new();
     private readonly TaskCompletionSource opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private List<Func<CancellationToken, Task>>? deferred = [];
 
     public StoreStart(Func<JsonSerializerOptions?> json)
     {
-        Store = new() { JsonOfHost = new(json) };
+        Store = new(Replica) { JsonOfHost = new(json) };
         Probe = new ReadinessProbe(Store);
     }
 
@@ -21,13 +24,35 @@ internal sealed class StoreStart : IStoreOpening, IAsyncDisposable
 
     public Task Opened => opened.Task;
 
-    /// <summary>
-    /// The store that is injected into services. A call before it is open fails with an error that says so.
-    /// </summary>
+    public AwaitedReplica Replica { get; } = new();
+
+    /// <summary>The store that is injected into services.</summary>
     public LoomStore Store { get; }
 
     /// <summary>The status of the store, or null while the store is not open.</summary>
     public LoomStatus? Status => Store.IsOpen ? Store.Status : null;
+
+    public bool TryDefer(Func<CancellationToken, Task> check)
+    {
+        lock (gate)
+        {
+            deferred?.Add(check);
+            return deferred is not null;
+        }
+    }
+
+    /// <summary>Runs the checks that were deferred. Call it once, when the store is open.</summary>
+    public Task RunChecksAsync(CancellationToken cancellationToken)
+    {
+        List<Func<CancellationToken, Task>> checks;
+        lock (gate)
+        {
+            checks = deferred!;
+            deferred = null;
+        }
+
+        return Task.WhenAll(checks.Select(check => check(cancellationToken)));
+    }
 
     public void SetOpened() => opened.TrySetResult();
 

@@ -292,8 +292,8 @@ public sealed class LoomOptions
 
     /// <summary>
     /// How long a host (<c>AddLoom</c>) waits for another process to release the data directory, as in an overlapped
-    /// restart. The host starts meanwhile and is not ready, and calls of the store fail with
-    /// <see cref="LoomErrorCode.Stopped"/>. After this time the host stops with <see cref="LoomErrorCode.CannotOpen"/>.
+    /// restart. The host starts meanwhile and is not ready, and calls of the store wait as they do during a
+    /// load. After this time the host stops with <see cref="LoomErrorCode.CannotOpen"/>.
     /// With 0, the host's start fails at once, as <c>LoomStore.OpenAsync</c> always does. Default 2 min; 0, or at least
     /// 100 ms.
     /// </summary>

@@ -307,8 +307,17 @@ internal static class NodeErrors
     public static LoomException NotOpen() =>
         new(
             LoomErrorCode.Stopped,
-            "The store is not open yet. Nothing was applied. The host opens it when it starts, so do not call it from a constructor or before app.Run(). If the host has started, another process still holds the data directory: try again, or wait until loom-ready is healthy."
+            "The store is not open yet. Nothing was applied. The host opens it when it starts, so do not call it from a constructor or before app.Run(). Move the call into a hosted service, where it waits for the store."
         );
+
+    public static LoomException StillOpening(string progress) =>
+        new(
+            LoomErrorCode.NotInitialized,
+            $"{progress} Nothing was applied. Try again, or send requests only to servers whose check loom-ready is healthy."
+        );
+
+    public static LoomException StoppedWhileOpening() =>
+        new(LoomErrorCode.Stopped, "The host has stopped before its store was open. Nothing was applied.");
 
     private static string Fix(LoomErrorCode code, bool mayBeApplied) =>
         code switch

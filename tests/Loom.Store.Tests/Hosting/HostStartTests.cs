@@ -65,6 +65,50 @@ internal sealed class HostStartTests
         );
     }
 
+    /// <summary>The service passes the token of the start, which the stop of the host cancels too.</summary>
+    [Test]
+    public async Task A_service_that_waits_for_a_store_that_cannot_open_fails_the_start_with_the_cause()
+    {
+        await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
+        IHost host = Build(
+            options => options.DirectoryLockTimeout = TimeSpan.FromMilliseconds(200),
+            loom => loom.Services.AddHostedService<Seeder>()
+        );
+        await Assert.ThatAsync(() => host.RunAsync().WaitAsync(Wait.Timeout), ErrorCode.IsThrown(LoomErrorCode.CannotOpen));
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_class_that_does_not_fit_ends_a_host_with_an_error_also_if_its_store_opens_late()
+    {
+        await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
+        await old.Map<int, Order>("m").PutAsync(1, new(1));
+        using IHost host = Build(_ => { }, loom => loom.AddMap<int, RenamedOrder>("m"));
+        await host.StartAsync();
+
+        await old.DisposeAsync();
+        await Assert.ThatAsync(
+            () => host.WaitForShutdownAsync().WaitAsync(Wait.Timeout),
+            ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch)
+        );
+    }
+
+    /// <summary>Locks and transactions remember the history and the identity that they found when they began.</summary>
+    [Test]
+    public async Task A_store_is_the_same_before_and_after_a_late_opening()
+    {
+        await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
+        using IHost host = Build(_ => { });
+        await host.StartAsync();
+        ILoomStore store = host.Services.GetRequiredService<ILoomStore>();
+        object[] before = [store.History, store.Shared];
+
+        await old.DisposeAsync();
+        await store.ReadBarrierAsync();
+        Assert.That(new[] { store.History, store.Shared }, Is.EqualTo(before));
+        await host.StopAsync();
+    }
+
     /// <summary>A replica that catches up knows its leader, and has applied all that it knows to be committed.</summary>
     [Test]
     public async Task A_replica_is_ready_only_while_its_read_barriers_pass()
@@ -149,4 +193,15 @@ internal sealed class HostStartTests
 
     private static Task UntilAsync(IHost host, HealthStatus ready) =>
         Wait.UntilAsync(async () => (await CheckAsync(host)).Entries["loom-ready"].Status == ready);
+
+    private sealed record Order(int Total);
+
+    private sealed record RenamedOrder(int Sum);
+
+    private sealed class Seeder(ILoomStore store) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken) => store.PutAsync("seed", "1", cancellationToken);
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
 }

@@ -69,6 +69,7 @@ internal readonly record struct CommitLoop(
 
         // Inside the function of a transaction, the call would wait for keys that the transaction holds.
         TransactionReads.ThrowIfInside(Store);
+        await Store.WaitUntilOpenAsync(ct).ConfigureAwait(false);
         using CommitCall call = new(this, function, ct);
         while (true)
         {

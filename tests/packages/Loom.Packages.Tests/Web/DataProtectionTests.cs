@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.DataProtection.Repositories;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using NUnit.Framework;
 
@@ -47,6 +48,29 @@ internal sealed class DataProtectionTests
             ring.GetAllElements,
             Throws.InstanceOf<InvalidDataException>().With.Message.Contains("data-protection/stray")
         );
+    }
+
+    [Test]
+    public async Task A_host_starts_before_its_store_is_open_and_reads_the_ring_at_its_first_use()
+    {
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("loom-ring-");
+        await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory.FullName });
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
+        builder.Services.AddLoom(options =>
+        {
+            options.DataDirectory = directory.FullName;
+            options.DirectoryLockTimeout = 2 * Wait.Timeout;
+        });
+        builder.Services.AddDataProtection().PersistKeysToLoom();
+        using IHost host = builder.Build();
+        await Task.Run(() => host.StartAsync()).WaitAsync(Wait.Timeout);
+
+        IDataProtector protector = host.Services.GetDataProtector("cookies");
+        Task<string> cookie = Task.Run(() => protector.Protect("ann"));
+        await old.DisposeAsync();
+        Assert.That(protector.Unprotect(await cookie), Is.EqualTo("ann"));
+        await host.StopAsync();
+        directory.Delete(recursive: true);
     }
 
     [Test]
