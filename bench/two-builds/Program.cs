@@ -13,6 +13,12 @@ if (args is ["sizes", var root, var port, var records, .. var steps])
     await SizeSteps.RunAsync(root, int.Parse(port), int.Parse(records), steps);
     return;
 }
+
+if (args is ["catch-up", var folder, var firstPort, var count, var name, var log])
+{
+    await CatchUpMember.RunAsync(folder, int.Parse(firstPort), int.Parse(count), name, hasShortLog: log == "short");
+    return;
+}
 #endif
 
 Item item = new("apple", "Boskoop, from the orchard at the lake", 1200, 0.49m);

@@ -14,7 +14,7 @@ PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
   </PropertyGroup>
   <ItemGroup>
     <Compile Include="{source}/Program.cs;{source}/WorkflowCalls.cs;{source}/JobPages.cs" />
-    <Compile Include="{source}/SizeSteps.cs;{source}/../Loom.Bench/Bank/Account.cs" Condition="'{constants}' != ''" />
+    <Compile Include="{source}/SizeSteps.cs;{source}/CatchUpMember.cs;{source}/../Loom.Bench/Bank/Account.cs" Condition="'{constants}' != ''" />
     <ProjectReference Include="{checkout}/src/Loom.Store/Loom.Store.csproj" />
     <ProjectReference Include="{checkout}/src/Loom.Jobs/Loom.Jobs.csproj" />
     <Using Include="Loom" />

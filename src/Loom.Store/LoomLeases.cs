@@ -150,7 +150,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
         // The list is a copy from one moment, so the applier can go on. Rights are then checked lease by lease, against
         // the keys that each has at that time, and the applier's lock is released after each.
         access.RequireUser();
-        (AllLeases all, long revision) = Machine.ReadLeases(static (leases, revision) => (leases.All(), revision));
+        (AllLeases all, long revision) = Machine.ServeLeases(static (leases, revision) => (leases.All(), revision));
         access.Require(Machine.ServingKeys.Auth.State, (auth, user) =>
             user.IsRoot || MayReadKeys(all, user.RangesIn(auth)) ? 0 : LoomErrorCode.PermissionDenied
         );

@@ -72,7 +72,7 @@ internal static class LoomStoreFactory
         {
             History = history,
             Audit = Audit(copy),
-            IsTooLarge = scratch is null ? null : HeapRoom.IsTooLarge,
+            Room = new SnapshotRoom(scratch is not null, PowerOfTwo(copy.EffectiveRecordMemoryBytes), Log(copy)),
             Trimming = { Now = static () => MonotonicClock.Nanoseconds },
         };
         RaftNodeOptions raft = copy.ToRaft();
@@ -319,14 +319,14 @@ internal static class LoomStoreFactory
                 waiting.Token
             );
 
-            // If no member can supply a state, this wait would never end. So open anyway, and let the member say what
-            // to do.
+            // If no member can supply a state, or it cannot fit, this wait would never end. So open anyway, and let the
+            // member say what to do.
             while (
                 await Task.WhenAny(replayed, Task.Delay(Timeout, CancellationToken.None)).ConfigureAwait(false)
                 != replayed
             )
             {
-                if (node.Status is { LacksSource: true, AppliedIndex: 0 })
+                if (node.Status is { LacksSource: true, AppliedIndex: 0 } or { StateTooLarge: not null })
                 {
                     await waiting.CancelAsync().ConfigureAwait(false);
                     return;

@@ -227,12 +227,13 @@ internal sealed class LoomDirectoryTests
             options.DataDirectory = options.Name == "m0" ? data : options.DataDirectory;
             options.ListenPeerUrls = layout[options.Name].PeerUrls;
             options.SnapshotCount = 1_000;
+            options.SnapshotCatchUpEntries = 4_000;
         });
         return new(layout, kind);
     }
 
     /// <summary>
-    /// The first member's log begins after the tail of 5,000 entries that is kept, and its checkpoints are gone.
+    /// The first member's log begins after the tail of 4,000 entries that is kept, and its checkpoints are gone.
     /// </summary>
     private async Task CutLogAsync(InProcessCluster<LoomStore> cluster)
     {

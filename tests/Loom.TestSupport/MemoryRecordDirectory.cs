@@ -125,15 +125,24 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
         foreach ((RecordKey key, byte[] record) in kept.Records)
         {
             records.Append(key, record);
-            rebuild.Add(key, RecordCodec.ReadHeader(key, record), RecordPieces.MarkOf(key, record));
         }
 
-        rebuild.Finish();
+        Rebuild(kept, rebuild);
         return new OpenedRecords(
             Wrap(records, false),
             kept.State,
             checkpoints.Count > 1 ? checkpoints[^2].State.At.Index : 0
         );
+    }
+
+    private static void Rebuild(Kept kept, IRecordRebuild rebuild)
+    {
+        foreach ((RecordKey key, byte[] record) in kept.Records)
+        {
+            rebuild.Add(key, RecordCodec.ReadHeader(key, record), RecordPieces.MarkOf(key, record));
+        }
+
+        rebuild.Finish();
     }
 
     private void Adopt(Kept whole)
@@ -164,6 +173,12 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
         {
             directory.Adopt(whole!);
             adopted = true;
+        }
+
+        public IRecordStore Load(Func<IRecordRebuild> rebuild)
+        {
+            Rebuild(whole!, rebuild());
+            return Records;
         }
 
         public void DeleteReplaced() { }

@@ -385,7 +385,7 @@ internal static class Checks
     public static readonly Check MemoryLow = Add(
         "memory-low",
         "A member has little memory",
-        "The process uses 90 percent of the memory that it may use. Or its limit leaves less than 128 MiB beside the memory for records. It is critical when the member refuses puts.",
+        "The process uses 90 percent of the memory that it may use. Or its limit leaves less than 128 MiB beside the memory for records. It is critical when the member refuses puts, or cannot load the cluster's state.",
         "Give the machine or the container more memory, or raise DOTNET_GCHeapHardLimit. An application can also lower LoomOptions.RecordMemoryBytes."
     );
 

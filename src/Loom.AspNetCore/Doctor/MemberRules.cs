@@ -223,7 +223,11 @@ internal static class MemberRules
 
     private static IEnumerable<Finding> Warnings(Examined one)
     {
-        if (one.Facts.LacksMemory)
+        if (one.Facts.StateTooLarge is { } why)
+        {
+            yield return Checks.MemoryLow.Critical($"{one.Name} cannot catch up. {why}", one.Name);
+        }
+        else if (one.Facts.LacksMemory)
         {
             yield return Checks.MemoryLow.Critical(
                 $"{one.Name} refuses puts, because its keys fill its memory.",

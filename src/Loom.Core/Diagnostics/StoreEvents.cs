@@ -66,4 +66,5 @@ internal static class StoreEvents
     public static readonly EventId ErrorDropped = new(3062, nameof(ErrorDropped));
     public static readonly EventId PausedAfterRestore = new(3070, nameof(PausedAfterRestore));
     public static readonly EventId ResumedAfterRestore = new(3071, nameof(ResumedAfterRestore));
+    public static readonly EventId StateUnloaded = new(3085, nameof(StateUnloaded));
 }

@@ -88,4 +88,5 @@ internal static class RaftEvents
     public static readonly EventId FeatureLevelRaised = new(2150, nameof(FeatureLevelRaised));
     public static readonly EventId FormationRefused = new(2151, nameof(FormationRefused));
     public static readonly EventId RestoredSettingsReplaced = new(2152, nameof(RestoredSettingsReplaced));
+    public static readonly EventId StateTooLarge = new(2160, nameof(StateTooLarge));
 }

@@ -1,3 +1,4 @@
+using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 
 namespace Loom.Raft.Host;
@@ -151,13 +152,26 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
         }
         if (error is null)
         {
-            context.Inbox.Post(new CheckpointTaken(index, previous));
+            context.Inbox.Post(new CheckpointTaken(index, previous) { FreeBytes = FreeBytes() });
         }
         // A full disk is no failure. The previous checkpoint stays in force, with the log from there on, and the next
         // one is due as if this one had been taken.
         else if (!IsWithoutSpace(error))
         {
             context.Inbox.Post(new HostFailed(error));
+        }
+    }
+
+    /// <summary>Asks the disk for its free space. The loop must not do that itself, because a disk may hang.</summary>
+    private long FreeBytes()
+    {
+        try
+        {
+            return Posix.FreeBytes(context.Options.DataDirectory);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return long.MaxValue;
         }
     }
 

@@ -147,17 +147,19 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     {
         RaftNodeStatus status = start.Peers.Complete(Board.Status, running?.Snapshots.Progress);
         bool lacksSource = running?.Snapshots.LacksSource == true;
+        string? tooLarge = running?.Snapshots.TooLarge;
         return status with
         {
             Observers = Feed.Thread.Observers,
             LacksSource = lacksSource,
+            StateTooLarge = tooLarge,
             HasLostFiles = Board.LostFiles is not null,
             WriteDelay = Math.Max(status.WriteDelay, (Now - (LoopWait(status) ?? status.Wait)?.Since) ?? 0),
             Stall = Board.LostFiles
                 ?? Describe(status.Wait, status.Leader)
                 ?? Describe(LoopWait(status), status.Leader),
             OtherCluster = Board.OtherCluster,
-            Problem = Board.OtherCluster ?? status.Problem ?? (lacksSource ? NoSource : null),
+            Problem = Board.OtherCluster ?? status.Problem ?? tooLarge ?? (lacksSource ? NoSource : null),
             ObserverLevel = Feed.Thread.Level is < int.MaxValue and int level ? level : 0,
             ObserverClocks = Feed.Thread.Clocks,
             RefusedCluster = Feed.Visits.RefusedCluster,

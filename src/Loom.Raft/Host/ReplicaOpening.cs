@@ -3,6 +3,7 @@ using Loom.Raft.DataDirectory;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
+using Loom.Raft.Options;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;
@@ -20,8 +21,18 @@ internal sealed class ReplicaOpening(
     IReplicatedStateMachine machine
 )
 {
+    /// <summary>A server with a slow firmware and updates to install is back within this time, in ns.</summary>
+    private const long RebootTime = 15 * 60_000_000_000;
+
+    /// <summary>The log for missing members gives way this far before the disk counts as low.</summary>
+    private const long DiskMarginBytes = 256L << 20;
+
     private readonly MemberIdentity identity = directory.Identity;
     private readonly ulong incarnation = context.Settings.Seed | 1;
+
+    /// <summary>True if the application has asked for a shorter log than usual, and so prefers snapshots.</summary>
+    private bool WantsShortLog =>
+        context.Options.SnapshotCatchUpEntries < RaftOptionTable.SnapshotCatchUpEntries.Default;
 
     /// <summary>
     /// Opens the state that belongs to a recovered log, and builds the replica, which takes over that log. If that
@@ -158,6 +169,8 @@ internal sealed class ReplicaOpening(
                 ElectionTimeout = context.Options.ElectionTimeout.Ticks * 100,
                 MaxProposalBytes = context.Options.MaxProposalBytes,
                 SnapshotCatchUpEntries = context.Options.SnapshotCatchUpEntries,
+                RebootTime = WantsShortLog ? 0 : RebootTime,
+                SpareDiskBytes = Math.Min(context.Options.MinFreeDiskBytes, long.MaxValue / 2) + DiskMarginBytes,
                 DeadAfter = Math.Max(context.Settings.Silence.Ticks, 2 * context.Options.ElectionTimeout.Ticks) * 100,
             },
             core,

@@ -49,6 +49,9 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
     /// <inheritdoc cref="SourceChoice.IsExhausted"/>
     public bool LacksSource => fetcher.LacksSource;
 
+    /// <inheritdoc cref="SnapshotReceiver.TooLarge"/>
+    public string? TooLarge => fetcher.TooLarge;
+
     public ulong ClusterId { get; }
 
     public void Start() => thread.Start();
@@ -147,8 +150,8 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
 
     void ISnapshotNeed.HangUp() => transport.Bulk.HangUp();
 
-    IStateInstallation ISnapshotNeed.BeginInstall(SnapshotManifest manifest) =>
-        machine.BeginInstall(manifest.At, manifest.Header);
+    IStateInstallation ISnapshotNeed.BeginInstall(SnapshotManifest manifest, LoadMemory memory) =>
+        machine.BeginInstall(manifest.At, manifest.Header, memory);
 
     void ISnapshotNeed.Collected(SnapshotManifest manifest, IStateInstallation installation) =>
         context.Inbox.Post(new SnapshotCollected(manifest, installation));

@@ -29,6 +29,7 @@ internal sealed class SourceFollower
     private readonly Thread thread;
     private readonly LogThrottle problemLine = new();
     private int failedInstalls;
+    private bool isTooLarge;
 
     // The position of the current state, unless a backup has already saved that state.
     private HistoryPosition unkept;
@@ -168,11 +169,7 @@ internal sealed class SourceFollower
 
             if (connection is not null && failedInstalls > 0)
             {
-                // Back off, because each attempt makes a member capture and send its state, and this disk may simply be
-                // too small.
-                _ = Stopped.Wait(
-                    TimeSpan.FromTicks((new FetchLimits().ProblemPause / 100) << Math.Min(failedInstalls - 1, 5))
-                );
+                _ = Stopped.Wait(TimeSpan.FromTicks(new FetchLimits().PauseAfter(failedInstalls) / 100));
             }
 
             // A source that has served for a while is replaced at once. Otherwise wait, with jitter, so that observers
@@ -271,6 +268,7 @@ internal sealed class SourceFollower
                 Dialler.Suspect(connection.Source);
             }
 
+            NoteTooLarge(e);
             failedInstalls = e is InstallationException ? failedInstalls + 1 : 0;
             return $"{name}: {e.Message.TrimEnd('.')}.";
         }
@@ -278,6 +276,17 @@ internal sealed class SourceFollower
         {
             current = null;
             context.Inbox.Post(new SourceChanged(MemberId.None));
+        }
+    }
+
+    /// <summary>Logs once that the cluster's state cannot fit into this process (rule S13).</summary>
+    private void NoteTooLarge(Exception end)
+    {
+        bool wasTooLarge = isTooLarge;
+        isTooLarge = end is InstallationException { IsTooLarge: true };
+        if (isTooLarge && !wasTooLarge)
+        {
+            context.Log.LogError(RaftEvents.StateTooLarge, "This observer cannot catch up: {Reason}", end.Message);
         }
     }
 
@@ -323,7 +332,7 @@ internal sealed class SourceFollower
     private void Report(List<string> problems)
     {
         problem = $"no member feeds this observer. {obstacle ?? string.Join(" ", problems.Distinct().Take(8))}";
-        if (!Stopped.IsSet && problemLine.TryTake(context.Now()))
+        if (!Stopped.IsSet && !isTooLarge && problemLine.TryTake(context.Now()))
         {
             context.Log.LogWarning(RaftEvents.SourceLost, "This observer looks for a source: {Problem}", problem);
         }

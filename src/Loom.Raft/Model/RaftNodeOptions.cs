@@ -110,9 +110,13 @@ public sealed class RaftNodeOptions
 
     /// <summary>
     /// The number of applied entries that stay in the log after a checkpoint, for members that lag a little, like
-    /// etcd's <c>--snapshot-catchup-entries</c>. A member that lacks more gets a snapshot. Default 5000; at least 0.
+    /// etcd's <c>--snapshot-catchup-entries</c>. While a member is down, the log keeps more, for 15 minutes and up to
+    /// 256 MiB, unless this value is below its default. Default 5000; at least 0.
     /// </summary>
     public long SnapshotCatchUpEntries { get; set; } = RaftOptionTable.SnapshotCatchUpEntries.Default;
+
+    /// <summary>The free bytes below which the state machine counts the disk as low.</summary>
+    internal long MinFreeDiskBytes { get; set; }
 
     /// <summary>
     /// The maximum rate at which this member sends snapshots, in bytes per second for all receivers together. While

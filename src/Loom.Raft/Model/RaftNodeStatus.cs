@@ -278,6 +278,11 @@ public sealed record RaftNodeStatus
     /// <summary>True if this member needs a snapshot, and no member that responds can provide one.</summary>
     internal bool LacksSource { get; init; }
 
+    /// <summary>
+    /// A text with the memory that is needed, if this member needs a snapshot that cannot fit into its process, or null.
+    /// </summary>
+    internal string? StateTooLarge { get; init; }
+
     /// <summary>The status of each other member, as this replica sees it.</summary>
     public IReadOnlyList<PeerStatus> Peers { get; init; } = [];
 }

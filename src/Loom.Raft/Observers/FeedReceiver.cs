@@ -180,7 +180,8 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
                 throw new WireException($"a snapshot of entry {manifest.At.Index} of cluster {manifest.ClusterId:x}");
             }
 
-            inbound = new(source, manifest, machine.BeginInstall(manifest.At, manifest.Header), offer.EstimatedBytes);
+            IStateInstallation installation = machine.BeginInstall(manifest.At, manifest.Header, offer.Memory);
+            inbound = new(source, manifest, installation, offer.EstimatedBytes);
         });
         progress = new SnapshotProgress
         {

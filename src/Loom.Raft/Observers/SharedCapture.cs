@@ -24,7 +24,7 @@ internal sealed class SharedCapture(CapturedSnapshot captured, long since) : IDi
     public long UsedAt { get; set; } = since;
 
     public SnapshotOffer Offer() =>
-        offer ??= new SnapshotOffer(captured.State.EstimatedBytes, SnapshotManifestCodec.Encode(captured.Manifest));
+        offer ??= SnapshotOffer.Of(captured.State, SnapshotManifestCodec.Encode(captured.Manifest));
 
     /// <summary>
     /// Returns the chunk after a position together with the position after that chunk, or null at the end of the state.

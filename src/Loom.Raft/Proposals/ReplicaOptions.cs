@@ -109,10 +109,19 @@ internal sealed record ReplicaOptions
     public long SnapshotCatchUpBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// The max bytes of log that a leader keeps for a member that responds but is behind. A member that lacks more gets
-    /// a snapshot.
+    /// The max bytes of log that are kept for a member that is behind or missing. A member that lacks more gets a
+    /// snapshot.
     /// </summary>
     public long MaxRetainedBytes { get; init; } = 256L << 20;
+
+    /// <summary>
+    /// How long the log is kept for a missing member, so that it needs no snapshot after a reboot (rule L9). By default
+    /// it is not kept.
+    /// </summary>
+    public long RebootTime { get; init; }
+
+    /// <summary>The free disk space below which no log is kept for a missing member.</summary>
+    public long SpareDiskBytes { get; init; }
 
     /// <summary>
     /// The max bytes of log that a leader keeps for a member that downloads a snapshot, or catches up after one (rule

@@ -18,6 +18,7 @@ internal sealed class Checkpoints(
 {
     private readonly LogRetention retention = new(options);
     private readonly List<PeerView> peers = [];
+    private readonly List<MemberId> missing = [];
 
     /// <summary>The index of the newest checkpoint, or 0 if there is none.</summary>
     public long Index { get; private set; } = opened.CheckpointIndex;
@@ -51,7 +52,25 @@ internal sealed class Checkpoints(
 
         Index = taken.Index;
         PreviousIndex = taken.PreviousIndex;
+        NoteMissing(now);
+        if (taken.FreeBytes < options.SpareDiskBytes)
+        {
+            _ = retention.GiveUpMissing(now);
+        }
+
         if (mayCut)
+        {
+            CutLog(now, applied);
+        }
+    }
+
+    /// <summary>
+    /// Cuts off the entries that were kept only for missing members, because the disk is full. No further checkpoint may
+    /// come until there is space (rule S6).
+    /// </summary>
+    public void FreeSpace(long now, long applied)
+    {
+        if (retention.GiveUpMissing(now))
         {
             CutLog(now, applied);
         }
@@ -79,6 +98,17 @@ internal sealed class Checkpoints(
         }
 
         consensus.Step(now, new TruncateLog(limit));
+    }
+
+    private void NoteMissing(long now)
+    {
+        // During an election no member is known to be missing, so the last list stays.
+        if (!core.Leader.IsNone)
+        {
+            missing.Clear();
+            core.MissingMembers(missing);
+            retention.NoteMissing(now, missing);
+        }
     }
 
     private void CutLog(long now, long applied)

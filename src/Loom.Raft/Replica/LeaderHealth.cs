@@ -11,7 +11,7 @@ namespace Loom.Raft.Replica;
 /// cluster. So it gives up leadership in three cases:</para>
 /// <list type="number">
 /// <item>Its writes take much longer than they would under another leader (<see cref="CommitPace"/>).</item>
-/// <item>Its applier has been stuck for ten seconds.</item>
+/// <item>Its applier has been stuck for ten seconds, or has had no state to apply the log to.</item>
 /// <item>Its state was found to be wrong (rule S5).</item>
 /// </list>
 /// <para>It transfers leadership, unless its links are the trouble. A transfer must first send the whole log over those
@@ -68,7 +68,8 @@ internal sealed class LeaderHealth(
     /// </summary>
     private bool MustHandOver(long now, bool isDiskSlow)
     {
-        apply.Tick(now, applyQueue.HandedOver, applyQueue.Applied);
+        // A log that starts after the state waits for a snapshot, which may take long to load, or never fit (rule S13).
+        apply.Tick(now, Math.Max(applyQueue.HandedOver, log.BaseIndex), applyQueue.Applied);
         NextTick = long.MaxValue;
         if (core.Role != RaftRole.Leader)
         {

@@ -4,7 +4,7 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Decides how much of the log's start may be cut off after a checkpoint. It only returns an index, and changes
+/// Decides how much of the log's start may be cut off after a checkpoint. It only returns an index, and cuts
 /// nothing.
 /// </summary>
 /// <remarks>
@@ -15,12 +15,42 @@ namespace Loom.Raft.Replica;
 /// <item>On a leader, the entries that a responding member still lacks.</item>
 /// <item>On a leader, the entries after a snapshot that a member downloads, until that member has caught up (rule
 /// S4).</item>
+/// <item>The entries that a missing member lacks, for as long as a reboot may take. A follower keeps them too, because
+/// it may be the leader when that member returns.</item>
 /// </list>
 /// </remarks>
 internal sealed class LogRetention(ReplicaOptions options)
 {
-    /// <summary>The silence after which no entries are kept for a member any more, in ns.</summary>
+    /// <summary>For each missing member, the time until which the log is kept for it, in ns.</summary>
+    private readonly Dictionary<MemberId, long> awaited = [];
+
+    /// <summary>The silence after which a member no longer counts as responding, in ns.</summary>
     private long Timeout => 10 * options.ElectionTimeout;
+
+    /// <summary>Notes which members are missing now (rule E12). A member's time starts when it is first named.</summary>
+    public void NoteMissing(long now, IReadOnlyList<MemberId> missing)
+    {
+        foreach (MemberId back in awaited.Keys.Except(missing).ToList())
+        {
+            awaited.Remove(back);
+        }
+
+        foreach (MemberId member in missing.Where(member => member != options.Id))
+        {
+            awaited.TryAdd(member, now + options.RebootTime);
+        }
+    }
+
+    /// <summary>
+    /// Stops keeping the log for the members that are missing now, because the disk needs the space. Returns whether it
+    /// was kept for any.
+    /// </summary>
+    public bool GiveUpMissing(long now)
+    {
+        List<MemberId> kept = AwaitedAt(now);
+        kept.ForEach(member => awaited[member] = now);
+        return kept.Count > 0;
+    }
 
     /// <summary>
     /// Returns the index up to which entries may be cut off the start of the log. That is the log's base index if none
@@ -68,7 +98,32 @@ internal sealed class LogRetention(ReplicaOptions options)
             limit = Keep(limit, pinned, log, options.MaxPinnedBytes);
         }
 
+        foreach (MemberId member in AwaitedAt(now))
+        {
+            limit = KeepForMissing(member, now, limit, log, peers);
+        }
+
         return Math.Max(log.BaseIndex, limit);
+    }
+
+    private List<MemberId> AwaitedAt(long now) => [.. awaited.Where(one => now < one.Value).Select(one => one.Key)];
+
+    /// <summary>
+    /// Returns <paramref name="limit"/>, lowered to what a missing member needs. Only a leader that has heard the member
+    /// knows where its log ends. Any other member keeps all that it has.
+    /// </summary>
+    private long KeepForMissing(MemberId member, long now, long limit, IReplicaLog log, IReadOnlyList<PeerView> peers)
+    {
+        PeerView peer = peers.FirstOrDefault(one => one.Id == member);
+        long from = peer.Match > 0 ? peer.Match : log.BaseIndex;
+        if (peer.NeedsSnapshot || from < log.BaseIndex || log.BytesAbove(from) > options.MaxRetainedBytes)
+        {
+            // The member needs a snapshot anyway, so later entries would only take space.
+            awaited[member] = now;
+            return limit;
+        }
+
+        return Math.Min(limit, from);
     }
 
     /// <summary>

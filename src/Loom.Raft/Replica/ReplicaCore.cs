@@ -285,12 +285,12 @@ internal sealed class ReplicaCore
                 break;
             case LogPaused e:
                 status.LogPause = e.Reason;
-                effects.StatusChanged = true;
+                OnPause(now, lacksSpace: e.Reason is not null);
                 break;
             case ApplyPaused e:
                 status.ApplyPause = e;
                 state.LacksData = e.LacksData;
-                effects.StatusChanged = true;
+                OnPause(now, lacksSpace: e is { Reason: not null, LacksData: false });
                 break;
             case BatchApplied e:
                 state.OnApplied(now, e.Batch);
@@ -330,6 +330,16 @@ internal sealed class ReplicaCore
             case HostFailed e:
                 Fail(e.Error);
                 break;
+        }
+    }
+
+    /// <summary>Handles the start or the end of a pause of the log or the applier.</summary>
+    private void OnPause(long now, bool lacksSpace)
+    {
+        effects.StatusChanged = true;
+        if (lacksSpace && !exchange.IsQuarantined)
+        {
+            checkpoints.FreeSpace(now, Applied);
         }
     }
 

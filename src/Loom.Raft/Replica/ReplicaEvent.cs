@@ -94,7 +94,11 @@ internal sealed record BatchApplied(AppliedBatch Batch) : ReplicaEvent;
 /// A checkpoint of the state at <paramref name="Index"/> is durable. The one at <paramref name="PreviousIndex"/> is
 /// still usable, unless that is 0, and nothing older is needed (rule L9).
 /// </summary>
-internal sealed record CheckpointTaken(long Index, long PreviousIndex) : ReplicaEvent;
+internal sealed record CheckpointTaken(long Index, long PreviousIndex) : ReplicaEvent
+{
+    /// <summary>The free space of the disk after that checkpoint, or long.MaxValue if it is not known.</summary>
+    public long FreeBytes { get; init; } = long.MaxValue;
+}
 
 /// <summary>
 /// A snapshot has been downloaded and verified, and is durable beside the present state (rule S4). The replica owns it

@@ -22,6 +22,12 @@ internal sealed record FetchLimits
     public long ProblemPause { get; init; } = 10_000_000_000;
 
     /// <summary>
+    /// Returns how long to wait after this many failed installations in a row. The pause grows, because each attempt
+    /// makes a member capture its state, and this machine may simply be too small.
+    /// </summary>
+    public long PauseAfter(int failures) => ProblemPause << Math.Min(failures - 1, 5);
+
+    /// <summary>
     /// How long a partial download is kept after the snapshot is no longer needed. A new leader may ask for it again.
     /// </summary>
     public long KeptTime { get; init; } = 30_000_000_000;

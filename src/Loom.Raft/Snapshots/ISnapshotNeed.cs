@@ -23,7 +23,7 @@ internal interface ISnapshotNeed
     void HangUp();
 
     /// <summary>Starts to build a new state from the snapshot, beside the present state.</summary>
-    IStateInstallation BeginInstall(SnapshotManifest manifest);
+    IStateInstallation BeginInstall(SnapshotManifest manifest, LoadMemory memory);
 
     /// <summary>
     /// Hands over a snapshot that is complete, verified and durable. The replica owns the installation from now on, and

@@ -78,6 +78,9 @@ internal sealed class InstallationException(Exception inner) : Exception(inner.M
     /// </summary>
     public bool IsDamage => InnerException is RaftException { Code: RaftErrorCode.Corruption };
 
+    /// <summary>True if the snapshot cannot fit into the memory of this process (rule S13).</summary>
+    public bool IsTooLarge => InnerException is StateTooLargeException;
+
     public static void Guard(Action work)
     {
         try

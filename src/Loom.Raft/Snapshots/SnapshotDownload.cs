@@ -93,7 +93,7 @@ internal sealed class SnapshotDownload(
         }
         SnapshotManifest manifest = Judged(source, minIndex, offer);
         IStateInstallation? installation = null;
-        InstallationException.Guard(() => installation = need.BeginInstall(manifest));
+        InstallationException.Guard(() => installation = need.BeginInstall(manifest, offer.Memory));
         inbound = new InboundSnapshot(source, manifest, installation!, offer.EstimatedBytes);
         log.LogInformation(
             RaftEvents.SnapshotOffered,

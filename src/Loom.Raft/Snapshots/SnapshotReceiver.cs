@@ -32,6 +32,8 @@ internal sealed class SnapshotReceiver
     private long unwantedSince;
     private bool handedOver;
     private bool beginAnew;
+    private int refusals;
+    private volatile string? tooLarge;
     private volatile bool stopping;
     private volatile bool isExhausted;
 
@@ -49,7 +51,12 @@ internal sealed class SnapshotReceiver
     public SnapshotProgress? Progress => download.Progress;
 
     /// <inheritdoc cref="SourceChoice.IsExhausted"/>
-    public bool LacksSource => isExhausted && Progress is null;
+    public bool LacksSource => isExhausted && Progress is null && tooLarge is null;
+
+    /// <summary>
+    /// A text with the memory that is needed, while the offered state cannot fit into this process. Otherwise it is null.
+    /// </summary>
+    public string? TooLarge => Progress is null ? tooLarge : null;
 
     /// <summary>
     /// Says that the replica needs a state at <paramref name="minIndex"/> or later. Null says that it no longer needs
@@ -166,6 +173,8 @@ internal sealed class SnapshotReceiver
         }
         if (forgotten)
         {
+            tooLarge = null;
+            refusals = 0;
             download.Drop();
         }
         _ = changed.Wait(1_000_000_000);
@@ -221,6 +230,11 @@ internal sealed class SnapshotReceiver
         catch (InstallationException e)
         {
             download.Drop();
+            if (e.IsTooLarge)
+            {
+                WaitForSmallerState(e.Message);
+                return;
+            }
             if (e.IsDamage)
             {
                 log.LogError(
@@ -239,6 +253,24 @@ internal sealed class SnapshotReceiver
             );
             choice.Unreachable(now(), source);
             _ = changed.Wait(limits.ProblemPause);
+        }
+    }
+
+    /// <summary>
+    /// Logs once that the state does not fit, and pauses. The member asks again later, because the state may shrink, or
+    /// its application may free memory (rule S13).
+    /// </summary>
+    private void WaitForSmallerState(string why)
+    {
+        if (tooLarge is null)
+        {
+            log.LogError(RaftEvents.StateTooLarge, "This member cannot catch up: {Reason}", why);
+        }
+        tooLarge = why;
+        long until = now() + limits.PauseAfter(++refusals);
+        while (!IsOff() && now() is var at && at < until)
+        {
+            _ = changed.Wait(until - at);
         }
     }
 
@@ -299,6 +331,8 @@ internal sealed class SnapshotReceiver
             handedOver = true;
             isExhausted = false;
         }
+        tooLarge = null;
+        refusals = 0;
         download.Drop();
         log.LogInformation(
             RaftEvents.SnapshotReceived,

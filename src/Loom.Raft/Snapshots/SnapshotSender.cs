@@ -223,7 +223,7 @@ internal sealed class SnapshotSender(
         {
             // The first use of the manifest encodes the state's header, which may fail for lack of memory.
             byte[] manifest = resumed ? [] : SnapshotManifestCodec.Encode(captured.Manifest);
-            TransferCodec.Encode(connection.Begin(), new SnapshotOffer(captured.State.EstimatedBytes, manifest));
+            TransferCodec.Encode(connection.Begin(), SnapshotOffer.Of(captured.State, manifest));
         }
         catch (Exception e)
         {

@@ -8,7 +8,8 @@ namespace Loom.Raft.Snapshots;
 ///  SnapshotRequest  version u8 = 1 │ min index i64 │ resume u64 │ chunks i64 │ bytes i64 │ hash u128 │
 ///                   cursor (u32 length, bytes)
 ///  SnapshotRefusal  reason u8 │ bytes i64 │ text (u32 length, UTF-8)
-///  SnapshotOffer    estimated bytes i64 │ manifest (u32 length, SnapshotManifestCodec; empty: resumed)
+///  SnapshotOffer    estimated bytes i64 │ memory i64 │ of that, history i64 │ of that, skippable i64 │
+///                   manifest (u32 length, SnapshotManifestCodec; empty: resumed)
 ///  SnapshotChunk    number i64, from 1 │ cursor (u32 length, bytes) │ bytes of state to the end
 ///  SnapshotEnd      chunks i64 │ bytes i64 │ hash u128
 ///  SnapshotDone     nothing
@@ -84,6 +85,9 @@ internal static class TransferCodec
     public static void EncodeHead(WireWriter writer, SnapshotOffer offer)
     {
         writer.Int64(offer.EstimatedBytes);
+        writer.Int64(offer.Memory.Bytes);
+        writer.Int64(offer.Memory.HistoryBytes);
+        writer.Int64(offer.Memory.SkippableBytes);
         writer.Int32(offer.Manifest.Length);
     }
 
@@ -92,9 +96,10 @@ internal static class TransferCodec
     {
         WireReader reader = new(body);
         long estimated = NotNegative(reader.Int64());
+        LoadMemory memory = new(NotNegative(reader.Int64()), NotNegative(reader.Int64()), NotNegative(reader.Int64()));
         byte[] manifest = reader.Blob().ToArray();
         reader.End();
-        return new SnapshotOffer(estimated, manifest);
+        return new SnapshotOffer(estimated, manifest) { Memory = memory };
     }
 
     public static void Encode(WireWriter writer, long number, StateChunk chunk)

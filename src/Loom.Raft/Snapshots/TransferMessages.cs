@@ -52,7 +52,14 @@ internal enum RefusalReason : byte
 /// <param name="EstimatedBytes">The approximate size of the whole state.</param>
 /// <param name="Manifest">The encoded manifest. It is empty if a transfer is resumed, because the receiver already has
 /// it.</param>
-internal sealed record SnapshotOffer(long EstimatedBytes, ReadOnlyMemory<byte> Manifest);
+internal sealed record SnapshotOffer(long EstimatedBytes, ReadOnlyMemory<byte> Manifest)
+{
+    /// <inheritdoc cref="IStateSnapshot.Memory"/>
+    public LoadMemory Memory { get; init; }
+
+    public static SnapshotOffer Of(IStateSnapshot state, ReadOnlyMemory<byte> manifest) =>
+        new(state.EstimatedBytes, manifest) { Memory = state.Memory };
+}
 
 /// <summary>
 /// The message that the source sends after the last chunk. If the receiver has counted the same, it responds with an

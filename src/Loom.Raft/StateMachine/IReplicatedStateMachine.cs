@@ -119,6 +119,11 @@ public interface IReplicatedStateMachine
     /// space.</exception>
     IStateInstallation BeginInstall(StatePosition at, ReadOnlyMemory<byte> header);
 
+    /// <summary>Starts to receive a snapshot whose sender has said how much memory it takes.</summary>
+    /// <exception cref="StateTooLargeException">The snapshot cannot fit into this process.</exception>
+    internal IStateInstallation BeginInstall(StatePosition at, ReadOnlyMemory<byte> header, LoadMemory memory) =>
+        BeginInstall(at, header);
+
     /// <summary>
     /// Replaces the whole state with a completed installation, and deletes the old state. The change must be durable on
     /// return.

@@ -21,6 +21,9 @@ public interface IStateSnapshot : IDisposable
     /// <summary>Roughly the total size of all chunks, for reports of progress.</summary>
     long EstimatedBytes { get; }
 
+    /// <summary>The memory that the receiver will need to load the snapshot.</summary>
+    internal LoadMemory Memory => default;
+
     /// <summary>
     /// Returns the chunk that follows a cursor, or null at the end. The next call may reuse the chunk's memory.
     /// </summary>

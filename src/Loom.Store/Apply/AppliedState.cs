@@ -113,6 +113,17 @@ internal sealed class AppliedState
         }
     }
 
+    /// <summary>
+    /// Returns a placeholder for this state, without its keys, leases and indexes (rule S13). It keeps the revision, the
+    /// alarms and the users, so that the status does not go back, and no caller finds authentication off.
+    /// </summary>
+    public AppliedState Emptied()
+    {
+        MachineState rest = Header.State with { Leases = AllLeases.Empty, Catalog = Catalog.Empty };
+        InstalledState empty = new(new(0, default, rest), new KeyIndex(), NoRecords.Instance, new(), new());
+        return new AppliedState(empty, isAwaited: true);
+    }
+
     /// <inheritdoc cref="ExpiringVersions.RevisionThatDrops"/>
     public long RevisionThatDrops(long bytes, long versions) =>
         Math.Min(Revision, content.RevisionThatDrops(bytes, versions, Generation.Records.RecordOverheadBytes));

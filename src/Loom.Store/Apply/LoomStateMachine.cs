@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Loom.Core.Model;
 using Loom.Raft;
 using Loom.Store.Audit;
@@ -29,6 +30,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     // that a step looks at have nothing to free yet.
     private const int TrimPerVersion = 8;
     private const int MaxTrimPerBatch = 1 << 18;
+
+    private const string StateReplaced = "the state that it captured was replaced by a newer one";
 
     // The applier's lock. The applier takes it for each batch, and compaction for each step. Reads of leases,
     // checkpoints, captures and the switch to another state take it too. No thread holds it for more than one of these,
@@ -160,8 +163,11 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// </summary>
     public AuditFeed? Audit { get; init; }
 
-    /// <summary>Returns whether a snapshot is too large to load with its history. Only an observer has it.</summary>
-    public Func<StateHeader, bool>? IsTooLarge { get; init; }
+    /// <summary>Decides how a snapshot gets into memory. Without it, each one is built beside the present state.</summary>
+    public ISnapshotRoom? Room { get; set; }
+
+    /// <summary>True from the first chunk of a snapshot until it has replaced the state, or is given up.</summary>
+    public bool IsInstalling => Volatile.Read(ref installing) != 0;
 
     public bool ObservesMembers => Audit is not null;
 
@@ -186,6 +192,20 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         using (writer.Enter())
         {
             return read(applied.Leases, applied.Revision);
+        }
+    }
+
+    /// <summary>
+    /// Does the same as <see cref="ReadLeases"/> for a caller, to whom a placeholder must not say that a lease is gone.
+    /// </summary>
+    /// <exception cref="LoomException">NotInitialized: the state is a placeholder (rule S13).</exception>
+    public T ServeLeases<T>(Func<LeaseTable, long, T> read)
+    {
+        using (writer.Enter())
+        {
+            return Current.IsAwaited
+                ? throw Refusals.ToException(LoomErrorCode.NotInitialized)
+                : read(applied.Leases, applied.Revision);
         }
     }
 
@@ -228,7 +248,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         ReadLeases((leases, _) => leases.MayUse(lease, user, ranges));
 
     bool ILeaseKeys.MayReadKeys(long lease, PermissionRanges ranges) =>
-        ReadLeases((leases, _) => leases.MayReadKeys(lease, ranges));
+        ServeLeases((leases, _) => leases.MayReadKeys(lease, ranges));
 
     /// <summary>
     /// The hash, count and size of the state's records (rule S5). Read it on the applier's thread, between two batches.
@@ -419,7 +439,10 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
     }
 
-    public IStateInstallation BeginInstall(StatePosition at, ReadOnlyMemory<byte> header)
+    public IStateInstallation BeginInstall(StatePosition at, ReadOnlyMemory<byte> header) =>
+        BeginInstall(at, header, memory: default);
+
+    public IStateInstallation BeginInstall(StatePosition at, ReadOnlyMemory<byte> header, LoadMemory memory)
     {
         StateHeader described = StateHeader.Decode(header.Span);
         if (Interlocked.Exchange(ref installing, 1) != 0)
@@ -429,12 +452,12 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
         try
         {
-            bool skipsHistory = described.State.Import is null && IsTooLarge?.Invoke(described) == true;
-            return new StateInstallation(at, described, directory.BeginInstall(), skipsHistory, () =>
-                Volatile.Write(ref installing, 0)
-            )
+            InstallPlan plan = Room?.Plan(described, memory, Current) ?? default;
+            IRecordInstallation records = plan.LoadsAlone ? directory.BeginInstallOnDisk() : directory.BeginInstall();
+            return new StateInstallation(at, described, records, plan, () => Volatile.Write(ref installing, 0))
             {
                 Replaced = directory.ReadGivenUp() ?? Records,
+                RanOutOfMemory = () => Room?.NoteOutOfMemory(),
             };
         }
         catch
@@ -447,11 +470,18 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     public void Switch(IStateInstallation installation)
     {
         StateInstallation collected = (StateInstallation)installation;
+        collected.Adopt();
+        if (collected.Plan.LoadsAlone)
+        {
+            Unload();
+            Room!.Reclaim(collected.Plan);
+        }
+
         StateGeneration old = Current;
         InstalledState next = collected.Take();
         using (writer.Enter())
         {
-            Trimming.EndCaptures("the state that it captured was replaced by a newer one");
+            Trimming.EndCaptures(StateReplaced);
             if (historyEndsFor is { } why)
             {
                 EnterNextHistory(new AppliedState(next), why);
@@ -502,6 +532,27 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     /// <summary>Closes the state machine's records, for code that uses the state machine without a Raft node.</summary>
     public void Dispose() => Close();
+
+    /// <summary>
+    /// Lets go of the present state, and puts a placeholder in its place that refuses reads (rule S13). The state that
+    /// replaces it must be durable and adopted, so nothing depends on the memory of this one.
+    /// </summary>
+    /// <remarks>It is not inlined, because a variable in the caller's frame would keep the old state alive.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void Unload()
+    {
+        StateGeneration old = Current;
+        using (writer.Enter())
+        {
+            Trimming.EndCaptures(StateReplaced);
+            Hold(applied.Emptied());
+
+            // The builds of indexes remember the last catalog, and with it the entries of all indexes.
+            CatalogChanged?.Invoke();
+        }
+
+        old.Records.Dispose();
+    }
 
     private void EnterNextHistory(AppliedState next, string why)
     {

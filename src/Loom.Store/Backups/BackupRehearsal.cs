@@ -32,7 +32,7 @@ internal static class BackupRehearsal
                 backup.Description.At,
                 backup.Header,
                 records,
-                skipsHistory: false,
+                new InstallPlan(),
                 static () => { }
             );
             RestoreProgress progress = target.Progress ?? new RestoreProgress();

@@ -198,6 +198,9 @@ internal sealed record MemberReport
     /// <summary>Whether the member refuses puts because its keys fill its memory.</summary>
     public bool LacksMemory { get; set; }
 
+    /// <inheritdoc cref="Raft.RaftNodeStatus.StateTooLarge"/>
+    public string? StateTooLarge { get; set; }
+
     /// <summary>Why the member refuses puts for lack of disk space, or null if it does not.</summary>
     public string? SpaceRefusal { get; set; }
 

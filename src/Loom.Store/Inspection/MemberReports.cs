@@ -76,6 +76,7 @@ internal static class MemberReports
             SpacePause = raft.SpacePause,
             HasLostFiles = raft.HasLostFiles,
             LacksMemory = status.LacksMemory,
+            StateTooLarge = raft.StateTooLarge,
             SpaceRefusal = status.LowDiskReason,
             Warnings = [.. status.Warnings, .. port?.Warnings ?? []],
             Alarms = [.. status.Alarms.Select(Describe)],

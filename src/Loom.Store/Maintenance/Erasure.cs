@@ -36,7 +36,8 @@ internal sealed class Erasure(IRaftNode node, LoomStateMachine machine, ILogger 
             log = node.RenewLogAsync();
         }
 
-        if (log is null)
+        // The placeholder of a state has no files, but those of the state before it may still be there (rule S13).
+        if (log is null || state.IsAwaited)
         {
             return;
         }

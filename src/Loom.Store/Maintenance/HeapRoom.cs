@@ -1,5 +1,3 @@
-using Loom.Store.State;
-
 namespace Loom.Store.Maintenance;
 
 /// <summary>
@@ -8,12 +6,6 @@ namespace Loom.Store.Maintenance;
 /// </summary>
 internal sealed class HeapRoom
 {
-    /// <summary>The memory that loading one version takes at its peak, besides its key.</summary>
-    private const int LoadedVersionBytes = 300;
-
-    /// <summary>A header does not tell keys from values, so up to this many bytes of each record count as its key.</summary>
-    private const int AssumedKeyBytes = 512;
-
     /// <summary>The share of the heap that may be live. The garbage collector needs the rest to work.</summary>
     private const double UsableShare = 0.9;
 
@@ -25,15 +17,10 @@ internal sealed class HeapRoom
     /// The bytes that the key index may take with its history. That is half of what the rest leaves, because tables grow
     /// by doubling, and a start needs about twice the memory of the index. Any thread may read it.
     /// </summary>
-    public long IndexBytes => ((long)(UsableShare * HistoryRoom.MemoryBytes) - Volatile.Read(ref otherBytes)) / 2;
+    public long IndexBytes => (UsableBytes - Volatile.Read(ref otherBytes)) / 2;
 
-    /// <summary>Returns whether a snapshot with its history may not fit into the heap that is free now.</summary>
-    public static bool IsTooLarge(StateHeader snapshot)
-    {
-        long versions = snapshot.Content.Records;
-        long needed = (versions * LoadedVersionBytes) + Math.Min(snapshot.Content.Bytes, versions * AssumedKeyBytes);
-        return needed > HistoryRoom.MemoryBytes - GC.GetTotalMemory(forceFullCollection: false);
-    }
+    /// <summary>The bytes of the heap that may be live.</summary>
+    public static long UsableBytes => (long)(UsableShare * HistoryRoom.MemoryBytes);
 
     /// <summary>
     /// Notes what has survived a new full collection, if there was one. Other figures of the heap include garbage, which

@@ -50,7 +50,7 @@ internal sealed class HistoryRoom(
     /// dropped. If the live keys alone exceed it, the member refuses puts, so that it can still restart and delete
     /// them. A start needs about twice the memory of the index.
     /// </summary>
-    private const double LargestShareOfMemory = 0.4;
+    public const double LargestShareOfMemory = 0.4;
 
     /// <summary>
     /// The share of the process's memory that the keys may take, as the index measures them. The other shares go by the
@@ -166,6 +166,9 @@ internal sealed class HistoryRoom(
 
     private HistoryBudget Budget => new(QuotaBytes, machine.Current.InUseBytes, machine.Current.HistoryBytes);
 
+    /// <summary>Returns about how much memory the key index of a state takes now.</summary>
+    public static long BytesOf(StateGeneration state) => state.Index.SlabBytes + (state.Versions * VersionBytes);
+
     /// <summary>
     /// Returns whether the data would stay below the quota with this many more bytes. Any thread may call it.
     /// </summary>
@@ -203,7 +206,13 @@ internal sealed class HistoryRoom(
 
         mostVersions = Math.Max(mostVersions, state.Versions);
         LacksMemory = state.Index.LiveKeys * BytesOfVersion > RoomForIndex(LargestShareOfMemory);
-        heap.Measure(state.Index.SlabBytes + (mostVersions * VersionBytes));
+
+        // The state of a snapshot would count as the application's memory, and cost the whole cluster its history.
+        if (!machine.IsInstalling)
+        {
+            heap.Measure(state.Index.SlabBytes + (mostVersions * VersionBytes));
+        }
+
         long forMemory = RevisionForMemory();
         if (forMemory > 0 && raft.IsObserver)
         {

@@ -297,7 +297,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         erasure.Tick();
         machine.Records.CheckFiles();
         StateGeneration state = machine.Current;
-        bool leads = raft.Leader == raft.MemberId && !raft.NoQuorum;
+
+        // A placeholder is empty, so a leader would compact the history that subscriptions still need (rule S13).
+        bool leads = raft.Leader == raft.MemberId && !raft.NoQuorum && !state.IsAwaited;
         history.Tick(raft, leads, stop);
         CheckSpace(now, raft, state, leads, stop);
         leases.Tick(now, raft, leads, stop);
@@ -335,7 +337,12 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
                 .Select(one => one.Revision)
                 .Append(revision)
                 .Min();
-            compacting = allowed > Math.Max(0, state.CompactRevision) ? CompactAsync(allowed, stop) : compacting;
+
+            // The subscriptions were not read if the state has left the memory meanwhile.
+            if (allowed > Math.Max(0, state.CompactRevision) && machine.Current == state)
+            {
+                compacting = CompactAsync(allowed, stop);
+            }
         }
     }
 
@@ -365,6 +372,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
                 Peers = raft.Peers,
                 Alarms = state.Alarms,
                 InUseBytes = state.Sizes.InUseBytes,
+                LacksState = state.IsAwaited,
                 MakesRoom = !history.UnderWay.IsCompleted,
                 FreeBytes = bytes,
                 Pause = raft.SpacePause,

@@ -27,6 +27,9 @@ internal sealed record SpaceView
     /// <summary>The size of the data in bytes, which is the same on every member at the same log index.</summary>
     public required long InUseBytes { get; init; }
 
+    /// <summary>Whether the data is not in memory, so that <see cref="InUseBytes"/> says nothing (rule S13).</summary>
+    public bool LacksState { get; init; }
+
     /// <summary>
     /// Whether old history is being dropped right now, so that the size of the data is about to change.
     /// </summary>
@@ -125,7 +128,9 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
     }
 
     private bool IsOver(SpaceView seen, Alarm own) =>
-        own.Kind == AlarmKind.LowDisk ? !IsLow : own.Kind == AlarmKind.NoSpace && seen.InUseBytes < ClearBelowBytes;
+        own.Kind == AlarmKind.LowDisk
+            ? !IsLow
+            : own.Kind == AlarmKind.NoSpace && !seen.LacksState && seen.InUseBytes < ClearBelowBytes;
 
     /// <summary>
     /// Returns whether the leader must disarm an alarm because the alarm's own member will not. Either that member has

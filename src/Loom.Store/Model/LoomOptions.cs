@@ -236,7 +236,8 @@ public sealed class LoomOptions
     /// <summary>
     /// How many applied entries the log keeps although a checkpoint covers them (etcd's
     /// <c>--snapshot-catchup-entries</c>). A member that is a little behind catches up from these entries, and one that
-    /// lacks more gets a snapshot. Default 5000; at least 0.
+    /// lacks more gets a snapshot. While a member is down, the log keeps more, for 15 minutes and up to 256 MiB, unless
+    /// this value is below its default. Default 5000; at least 0.
     /// </summary>
     public long SnapshotCatchUpEntries { get; set; }
 
@@ -470,6 +471,7 @@ public sealed class LoomOptions
             MaxProposalBytes = MaxRequestBytesLimit + (512 * 1024),
             SnapshotCount = SnapshotCount,
             SnapshotCatchUpEntries = SnapshotCatchUpEntries,
+            MinFreeDiskBytes = MinFreeDiskBytes,
             SnapshotBytesPerSecond = SnapshotBytesPerSecond,
             RequestTimeout = RequestTimeout,
             AutopilotFailoverDelay = AutopilotFailoverDelay,

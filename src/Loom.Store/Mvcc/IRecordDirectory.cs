@@ -56,6 +56,12 @@ internal interface IRecordDirectory
     /// applier's thread, and only one installation runs at a time.
     /// </summary>
     IRecordInstallation BeginInstall();
+
+    /// <summary>
+    /// Does the same for a snapshot that is loaded later, by <see cref="IRecordInstallation.Load"/> (rule S13). Its store
+    /// takes little memory, and none once it is complete.
+    /// </summary>
+    IRecordInstallation BeginInstallOnDisk() => BeginInstall();
 }
 
 /// <summary>A record store that is being filled from a snapshot, beside the current one.</summary>
@@ -82,6 +88,12 @@ internal interface IRecordInstallation : IDisposable
     /// for a checkpoint that is under way. The applier's thread calls it.
     /// </summary>
     void Adopt();
+
+    /// <summary>
+    /// Opens the adopted checkpoint as a start does, passes each of its records to a new rebuild, and returns its store.
+    /// Only a directory that keeps checkpoints can do that.
+    /// </summary>
+    IRecordStore Load(Func<IRecordRebuild> rebuild) => throw new NotSupportedException();
 
     /// <summary>Deletes the records that this installation has replaced. Their store must be closed.</summary>
     void DeleteReplaced();

@@ -63,6 +63,9 @@ internal sealed partial class KeyIndex
     /// <summary>The bytes that keys, tails and index entries take now, including those that are not trimmed yet.</summary>
     public long KeyBytes => entries.UsedBytes + tails.UsedBytes + Secondary.WorstCaseBytes;
 
+    /// <summary>The same as <see cref="KeyBytes"/>, but with the index entries as they lie now, and not at their worst.</summary>
+    public long UsedBytes => entries.UsedBytes + tails.UsedBytes + Secondary.Bytes;
+
     /// <summary>The bytes of all blocks for keys. A free block is reused only for a key of about the same length.</summary>
     public long KeyCapacityBytes => entries.Bytes + tails.Bytes + Secondary.WorstCaseBytes;
 

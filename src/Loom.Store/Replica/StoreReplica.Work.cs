@@ -72,7 +72,7 @@ internal sealed partial class StoreReplica
     }
 
     private bool IsEnding(long id) =>
-        Machine.ReadLeases((leases, _) => leases.TryFind(id, out Lease lease) && lease.IsEnding);
+        Machine.ServeLeases((leases, _) => leases.TryFind(id, out Lease lease) && lease.IsEnding);
 
     /// <summary>
     /// Sends a refused write again with the full budget, if its budget was the reason. Otherwise it throws the refusal.

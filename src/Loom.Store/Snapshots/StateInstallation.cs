@@ -19,19 +19,26 @@ internal sealed record InstalledState(
 }
 
 /// <summary>
-/// Receives a snapshot and builds its state, while the current state stays in use (rule S3). The records go into a
-/// separate store, and the keys into an index that is rebuilt as at a start. <see cref="StateIntake"/> verifies all
-/// that arrives.
+/// Receives a snapshot, while the current state stays in use (rule S3). The records go into a separate store, and
+/// <see cref="StateIntake"/> verifies all that arrives.
 /// </summary>
+/// <remarks>
+/// The keys go into an index that is rebuilt as at a start. Usually that happens while the chunks arrive. If the memory
+/// does not hold two states, it happens in <see cref="Take"/>, from the records on disk (rule S13).
+/// </remarks>
 internal sealed class StateInstallation : IStateInstallation
 {
-    private readonly StateHeader header;
     private readonly IRecordInstallation records;
     private readonly Action close;
     private readonly StateIntake intake;
-    private readonly IndexRebuild rebuild;
-    private readonly bool skipsHistory;
-    private InstalledState? completed;
+    private readonly StateHeader header;
+
+    /// <summary>The index that is built while the chunks arrive, or null if it is built later.</summary>
+    private readonly IndexRebuild? rebuild;
+
+    /// <summary>The sums of the records that are stored, which lack those of a history that is skipped.</summary>
+    private ContentSums stored;
+    private bool isComplete;
     private bool failed;
     private bool disposed;
 
@@ -39,21 +46,24 @@ internal sealed class StateInstallation : IStateInstallation
         StatePosition at,
         StateHeader header,
         IRecordInstallation records,
-        bool skipsHistory,
+        InstallPlan plan,
         Action close
     )
     {
         At = at;
+        Plan = plan;
         this.header = header;
         this.records = records;
         this.close = close;
         intake = new StateIntake(header, Add);
-        this.skipsHistory = skipsHistory;
-        rebuild = new IndexRebuild(skipsHistory ? header with { Content = default } : header)
-        {
-            HasWholeRecords = true,
-        };
+        stored = plan.SkipsHistory ? default : header.Content;
+        rebuild = plan.LoadsAlone ? null : new IndexRebuild(StoredHeader) { HasWholeRecords = true };
     }
+
+    public InstallPlan Plan { get; }
+
+    /// <summary>Is called when the installation fails because the heap is full.</summary>
+    public Action? RanOutOfMemory { get; init; }
 
     public StatePosition At { get; }
 
@@ -61,7 +71,9 @@ internal sealed class StateInstallation : IStateInstallation
     /// The records of the state that the snapshot will replace. They may hold a value that the snapshot has lost
     /// (rule S9).
     /// </summary>
-    public IRecordReads Replaced { get; init; } = NoRecords.Instance;
+    public IRecordReads Replaced { get; set; } = NoRecords.Instance;
+
+    private StateHeader StoredHeader => header with { Content = stored };
 
     /// <summary>
     /// Makes the installation keep only the current value of each key. A restore that raises the revision uses it.
@@ -70,7 +82,7 @@ internal sealed class StateInstallation : IStateInstallation
 
     public void Write(StateChunk chunk)
     {
-        if (completed is not null || failed || disposed)
+        if (isComplete || failed || disposed)
         {
             throw new InvalidOperationException("a chunk came after the end of an installation");
         }
@@ -94,49 +106,59 @@ internal sealed class StateInstallation : IStateInstallation
             failed = true;
             throw SnapshotErrors.Translate(exception);
         }
+        catch (OutOfMemoryException)
+        {
+            RanOutOfMemory?.Invoke();
+            throw;
+        }
     }
 
     public void Complete()
     {
-        if (completed is not null)
+        if (isComplete)
         {
             return;
         }
 
         intake.Complete();
-        try
+        if (rebuild is not null)
         {
-            rebuild.Finish();
-        }
-        catch (LoomException exception)
-        {
-            throw StateIntake.NotNamed(exception.Text.TrimEnd('.'));
+            Finish(rebuild);
         }
 
-        // Compare with the index, to verify that the records which were marked as the newest of their keys really are.
-        if (rebuild.Content.Live != intake.Live)
+        records.Complete(new StoredState(At, StoredHeader.Encode()));
+
+        // Those records refer to the index of the old state, which must be free to leave the memory.
+        Replaced = NoRecords.Instance;
+        isComplete = true;
+    }
+
+    /// <summary>Makes the completed installation the member's state on disk. The applier's thread calls it.</summary>
+    public void Adopt()
+    {
+        if (!isComplete)
         {
-            throw StateIntake.NotNamed($"its live keys come to {rebuild.Content.Live}, and it says {intake.Live}");
+            throw new InvalidOperationException("an installation that is not complete cannot be switched to");
         }
 
-        StateHeader held = header with { Content = rebuild.Expected };
-        records.Complete(new StoredState(At, held.Encode()));
-        completed = new(held, rebuild.Index, records.Records, rebuild.Content.Complete(), rebuild.Leases)
-        {
-            LacksHistory = skipsHistory,
-        };
+        records.Adopt();
     }
 
     /// <summary>
-    /// Makes the completed installation the member's state on disk, and returns it. From then on the state machine owns
-    /// it. The applier's thread calls it.
+    /// Returns the adopted state, which the state machine owns from then on. If the index was not built while the chunks
+    /// arrived, it is loaded now, which takes as long as a start.
     /// </summary>
     public InstalledState Take()
     {
-        InstalledState state = completed
-            ?? throw new InvalidOperationException("an installation that is not complete cannot be switched to");
-        records.Adopt();
-        return state;
+        if (rebuild is not null)
+        {
+            return StateOf(rebuild, records.Records);
+        }
+
+        IndexRebuild? loaded = null;
+        IRecordStore opened = records.Load(() => loaded = new IndexRebuild(StoredHeader));
+        RequireLiveKeys(loaded!);
+        return StateOf(loaded!, opened);
     }
 
     /// <summary>Deletes the files of the state that was replaced. That state must be closed.</summary>
@@ -154,10 +176,45 @@ internal sealed class StateInstallation : IStateInstallation
         close();
     }
 
+    private InstalledState StateOf(IndexRebuild built, IRecordStore store) =>
+        new(StoredHeader, built.Index, store, built.Content.Complete(), built.Leases)
+        {
+            LacksHistory = Plan.SkipsHistory,
+        };
+
+    private void Finish(IndexRebuild built)
+    {
+        try
+        {
+            built.Expected = stored;
+            built.Finish();
+        }
+        catch (LoomException exception)
+        {
+            throw StateIntake.NotNamed(exception.Text.TrimEnd('.'));
+        }
+        catch (OutOfMemoryException)
+        {
+            RanOutOfMemory?.Invoke();
+            throw;
+        }
+
+        RequireLiveKeys(built);
+    }
+
+    /// <summary>Verifies by the index that the records which were marked as the newest of their keys really are.</summary>
+    private void RequireLiveKeys(IndexRebuild built)
+    {
+        if (built.Content.Live != intake.Live)
+        {
+            throw StateIntake.NotNamed($"its live keys come to {built.Content.Live}, and it says {intake.Live}");
+        }
+    }
+
     private void Add(in StateRecord record, RecordMark mark)
     {
         RecordHeader fields = RecordCodec.ReadHeader(record.At, record.Bytes.Span);
-        if (skipsHistory)
+        if (Plan.SkipsHistory)
         {
             if (!IsNeeded(record, fields))
             {
@@ -165,10 +222,10 @@ internal sealed class StateInstallation : IStateInstallation
             }
 
             // The intake still verifies all records against the header, the skipped ones too.
-            rebuild.Expected = rebuild.Expected.With(mark);
+            stored = stored.With(mark);
         }
 
-        rebuild.Add(record.At, fields, mark);
+        rebuild?.Add(record.At, fields, mark);
         ReadOnlyMemory<byte> best = RecordStub.Is(record.Bytes.Span) ? OwnCopy(record) ?? record.Bytes : record.Bytes;
         records.Records.Append(record.At, best.Span);
     }

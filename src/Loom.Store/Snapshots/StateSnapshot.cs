@@ -21,9 +21,12 @@ internal sealed class StateSnapshot(
 {
     private readonly RecordWindow window = new();
     private readonly StateChunkCodec chunk = new();
-    private volatile ReadPlan? openPlan = new(generation, header.State);
+
+    // A reader may keep this object for long. So it lets go of all that refers to the state's index as soon as it can,
+    // or a state that was replaced could not leave the memory (rule S13).
+    private volatile Source? open = new(generation, new ReadPlan(generation, header.State));
+    private readonly Lazy<byte[]> encoded = new(header.Encode, LazyThreadSafetyMode.PublicationOnly);
     private string? ended;
-    private byte[]? encoded;
 
     public StatePosition At { get; } = at;
 
@@ -31,16 +34,19 @@ internal sealed class StateSnapshot(
     /// <remarks>
     /// It is encoded on first use, so that the applier, which captures the state, does not wait for that.
     /// </remarks>
-    public ReadOnlyMemory<byte> Header => encoded ??= header.Encode();
+    public ReadOnlyMemory<byte> Header => encoded.Value;
 
-    public long EstimatedBytes => header.Content.Bytes + (header.Content.Records * StateChunkCodec.RecordOverheadBytes);
+    public long EstimatedBytes { get; } =
+        header.Content.Bytes + (header.Content.Records * StateChunkCodec.RecordOverheadBytes);
+
+    public LoadMemory Memory { get; } = StateMemory.ToLoad(generation);
 
     public StateChunk? Read(ReadOnlyMemory<byte> after, int maxBytes)
     {
-        // The plan is null only after the capture has ended, and then the next line throws.
-        ReadPlan plan = openPlan!;
-        ThrowIfEnded();
-        if (StateCursor.Decode(after.Span) is not { } cursor || !WasReached(plan, cursor))
+        // The source is null only after the capture has ended, and then the next line throws.
+        Source source = open!;
+        ThrowIfEnded(source);
+        if (StateCursor.Decode(after.Span) is not { } cursor || !WasReached(source.Plan, cursor))
         {
             throw RaftException.Corruption(
                 "The place after which a state is to be read is not one that it gave. Begin it again."
@@ -51,16 +57,16 @@ internal sealed class StateSnapshot(
         StateCursor? end;
         try
         {
-            end = cursor.Block == StateCursor.Planning ? Plan(plan, cursor, maxBytes) : Take(plan, cursor, maxBytes);
+            end = cursor.Block == StateCursor.Planning ? Plan(source, cursor, maxBytes) : Take(source, cursor, maxBytes);
         }
         catch (LoomException exception)
         {
-            ThrowIfEnded();
+            ThrowIfEnded(source);
             throw SnapshotErrors.Translate(exception);
         }
 
         // Check again after the read. Trimming starts only after End, so all that was read before End is complete.
-        ThrowIfEnded();
+        ThrowIfEnded(source);
         return end is { } reached ? chunk.End(reached.Encode()) : null;
     }
 
@@ -68,14 +74,15 @@ internal sealed class StateSnapshot(
     /// Ends this snapshot, so that compaction may free the versions that it holds. Later reads fail with the text
     /// <paramref name="why"/>. Any thread may call it.
     /// </summary>
-    public void End(string why) => Volatile.Write(ref ended, why);
+    public void End(string why)
+    {
+        Volatile.Write(ref ended, why);
+        open = null;
+    }
 
     public void Dispose()
     {
         End("it was closed");
-
-        // The plan is large, and the archive holds this object while it verifies a base.
-        openPlan = null;
         close(this);
     }
 
@@ -87,15 +94,16 @@ internal sealed class StateSnapshot(
     /// continues. Each step but the last yields a chunk without records, so that the receiver keeps hearing from this
     /// member.
     /// </summary>
-    private StateCursor? Plan(ReadPlan plan, StateCursor cursor, int maxBytes)
+    private StateCursor? Plan(Source source, StateCursor cursor, int maxBytes)
     {
+        ReadPlan plan = source.Plan;
         if (cursor.Next == plan.Steps && !plan.IsComplete)
         {
             plan.Step();
         }
 
         return plan.IsComplete && cursor.Next + 1 >= plan.Steps
-            ? Take(plan, new(0, 0), maxBytes)
+            ? Take(source, new(0, 0), maxBytes)
             : cursor with
             {
                 Next = cursor.Next + 1,
@@ -106,8 +114,9 @@ internal sealed class StateSnapshot(
     /// Adds the snapshot's records from <paramref name="cursor"/> on to the chunk that is being written, up to
     /// <paramref name="maxBytes"/> but at least one. Returns the cursor after them, or null if no record is left.
     /// </summary>
-    private StateCursor? Take(ReadPlan plan, StateCursor cursor, int maxBytes)
+    private StateCursor? Take(Source source, StateCursor cursor, int maxBytes)
     {
+        (StateGeneration state, ReadPlan plan) = source;
         int empty = chunk.Bytes;
         for ((int block, int next) = cursor; block < plan.Blocks; block++, next = 0)
         {
@@ -121,7 +130,7 @@ internal sealed class StateSnapshot(
                 }
 
                 RecordKey version = records[next].At;
-                ReadOnlyMemory<byte> record = generation.Records.Read(version, start + records[next].Offset, window);
+                ReadOnlyMemory<byte> record = state.Records.Read(version, start + records[next].Offset, window);
                 if (chunk.Bytes > empty && chunk.Bytes + StateChunkCodec.RecordOverheadBytes + record.Length > maxBytes)
                 {
                     return new(block, next);
@@ -134,9 +143,9 @@ internal sealed class StateSnapshot(
         return chunk.Bytes > empty ? new(plan.Blocks, 0) : null;
     }
 
-    private void ThrowIfEnded()
+    private void ThrowIfEnded(Source? source)
     {
-        if (generation.IsCondemned)
+        if (source is { State.IsCondemned: true })
         {
             throw RaftException.Corruption(
                 "This capture is of a state that differs from that of the majority. Take it from another member."
@@ -153,4 +162,7 @@ internal sealed class StateSnapshot(
     }
 
     private static LoomException Missing(RecordKey at) => RecordCodec.Malformed(at, "is gone");
+
+    /// <summary>The captured state, and the order in which its records are read.</summary>
+    private sealed record Source(StateGeneration State, ReadPlan Plan);
 }

@@ -163,8 +163,8 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     public bool IsCondemned => condemned;
 
     /// <summary>
-    /// True if this state is only an empty placeholder until a snapshot arrives (rule S4). The log starts after that
-    /// snapshot, so nothing is ever applied to this state.
+    /// True if this state is only an empty placeholder until a snapshot has arrived (rule S4) and is loaded (rule S13).
+    /// The log starts after that snapshot, so nothing is ever applied to this state.
     /// </summary>
     public bool IsAwaited { get; init; }
 

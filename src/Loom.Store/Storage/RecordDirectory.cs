@@ -21,6 +21,9 @@ internal sealed class RecordDirectory : IRecordDirectory
     // How long a switch waits for a running checkpoint of the old state. It is the limit for any checkpoint (rule N3).
     private const int CheckpointMilliseconds = 60_000;
 
+    // A store that is only written needs no more pages in memory than keep its disk busy.
+    private const int FewPages = 4;
+
     private readonly string path;
     private readonly RecordStoreOptions options;
     private readonly Action<Exception>? onError;
@@ -136,7 +139,12 @@ internal sealed class RecordDirectory : IRecordDirectory
         return OpenEmpty(keepsSpace: damage.Count == 0);
     }
 
-    public IRecordInstallation BeginInstall()
+    public IRecordInstallation BeginInstall() => BeginInstall(options, isLoadedLater: false);
+
+    public IRecordInstallation BeginInstallOnDisk() =>
+        BeginInstall(options with { MemoryBytes = FewPages * options.PageBytes }, isLoadedLater: true);
+
+    private RecordInstallation BeginInstall(RecordStoreOptions settings, bool isLoadedLater)
     {
         // Delete an earlier installation that was complete but never adopted, because no caller waits for it any more.
         Files.DeleteAll(static _ => false);
@@ -146,8 +154,9 @@ internal sealed class RecordDirectory : IRecordDirectory
         return new RecordInstallation(
             this,
             next,
-            FasterRecordStore.Open(Generations.PathOf(next), options, onError, target),
-            target
+            FasterRecordStore.Open(Generations.PathOf(next), settings, onError, target),
+            target,
+            isLoadedLater
         );
     }
 
@@ -159,9 +168,9 @@ internal sealed class RecordDirectory : IRecordDirectory
 
     /// <summary>
     /// Makes an installed snapshot the member's state, and deletes all earlier checkpoints. It returns when that is
-    /// durable. The applier's thread calls it.
+    /// durable. The applier's thread calls it. Without <paramref name="records"/>, <see cref="Load"/> must follow.
     /// </summary>
-    internal void Replace(long installed, FasterRecordStore records, CheckpointTarget target)
+    internal void Replace(long installed, FasterRecordStore? records, CheckpointTarget target)
     {
         if (!current!.AwaitCheckpoint(Environment.TickCount64 + CheckpointMilliseconds))
         {
@@ -176,6 +185,19 @@ internal sealed class RecordDirectory : IRecordDirectory
         Files.Acquit();
         current = records;
         generation = installed;
+    }
+
+    /// <summary>Opens the checkpoint of a snapshot that has just replaced the member's state (rule S13).</summary>
+    internal FasterRecordStore Load(long index, Func<IRecordRebuild> rebuild)
+    {
+        CheckpointName name = new(index);
+        List<Exception> damage = [];
+        current =
+            TryRecover(new(name, Files.Read(name)), before: null, _ => rebuild(), damage)
+            ?? throw RaftException.Corruption(
+                $"The snapshot of entry {index} cannot be loaded from {path}: {damage[0].Message} Restart this member: it then copies the state again."
+            );
+        return current;
     }
 
     /// <summary>

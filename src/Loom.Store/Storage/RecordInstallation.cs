@@ -9,24 +9,27 @@ namespace Loom.Store.Storage;
 /// </summary>
 /// <param name="directory">The records directory, which will switch to the new generation.</param>
 /// <param name="generation">The number of the new generation.</param>
-/// <param name="records">The empty store of the new generation.</param>
+/// <param name="empty">The empty store of the new generation.</param>
 /// <param name="target">Writes the checkpoints of that store.</param>
+/// <param name="isLoadedLater">True if the store is closed once it is complete, to free its memory (rule S13).</param>
 internal sealed class RecordInstallation(
     RecordDirectory directory,
     long generation,
-    FasterRecordStore records,
-    CheckpointTarget target
+    FasterRecordStore empty,
+    CheckpointTarget target,
+    bool isLoadedLater
 ) : IRecordInstallation
 {
+    private FasterRecordStore? records = empty;
     private bool adopted;
 
-    public IRecordStore Records => records;
+    public IRecordStore Records => records ?? throw new InvalidOperationException("the installed records are closed");
 
     public void Complete(StoredState state)
     {
         Exception? failure = null;
         using ManualResetEventSlim done = new();
-        records.BeginCheckpoint(
+        Records.BeginCheckpoint(
             () => state,
             error =>
             {
@@ -46,6 +49,10 @@ internal sealed class RecordInstallation(
         }
 
         Posix.FlushDirectory(directory.Files.Directory);
+        if (isLoadedLater)
+        {
+            records = Records.Close() ? null : throw new IOException("a thread of the record store hangs in the disk");
+        }
     }
 
     public void Adopt()
@@ -53,6 +60,8 @@ internal sealed class RecordInstallation(
         directory.Replace(generation, records, target);
         adopted = true;
     }
+
+    public IRecordStore Load(Func<IRecordRebuild> rebuild) => directory.Load(target.Index, rebuild);
 
     public void DeleteReplaced() => directory.DeleteReplaced();
 
@@ -63,7 +72,7 @@ internal sealed class RecordInstallation(
             return;
         }
 
-        records.Dispose();
+        records?.Dispose();
         if (target.Index == 0)
         {
             directory.Generations.Delete(one => one == generation);

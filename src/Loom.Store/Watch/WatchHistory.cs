@@ -92,6 +92,12 @@ internal static class WatchHistory
         while (true)
         {
             StateGeneration state = current();
+            if (state.IsAwaited)
+            {
+                // A placeholder has no keys, so it would say that there was no previous value (rule S13).
+                throw Refusals.ToException(LoomErrorCode.NotInitialized);
+            }
+
             if (at < state.CompactRevision)
             {
                 return null;

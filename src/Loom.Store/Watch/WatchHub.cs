@@ -104,12 +104,18 @@ internal sealed class WatchHub
         lock (gate)
         {
             bool isOther = next.Epoch != state.Epoch;
+            bool wereParked = state.IsAwaited;
             long behind = dispatched + 1;
             state = next;
             Recent.Reset(next.Revision);
             Volatile.Write(ref published, next.Revision);
             dispatched = next.Revision;
             live.FallBehind(behind, told);
+            if (wereParked)
+            {
+                told.AddRange(all);
+            }
+
             if (isOther)
             {
                 EndEach(() => WatchEnds.NewEpoch(next.Epoch, next.CompactRevision));
@@ -232,14 +238,26 @@ internal sealed class WatchHub
     }
 
     /// <summary>
+    /// Lets a watcher rest while the state is a placeholder, and returns whether it does (rule S13).
+    /// <see cref="Replace"/> signals it when the next state is there.
+    /// </summary>
+    public bool TryPark(Watcher watcher)
+    {
+        lock (gate)
+        {
+            return state.IsAwaited && watcher.TryRest();
+        }
+    }
+
+    /// <summary>
     /// Returns the revisions that a watcher must read to catch up. Returns null if it has ended, or if it has caught
-    /// up, and then it is live from now on.
+    /// up, and then it is live from now on. It is also null for a placeholder, whose empty history would hide events.
     /// </summary>
     public WatchGap? GapOf(Watcher watcher)
     {
         lock (gate)
         {
-            if (watcher.IsLive || watcher.End is not null)
+            if (watcher.IsLive || watcher.End is not null || state.IsAwaited)
             {
                 return null;
             }

@@ -172,6 +172,16 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
         return true;
     }
 
+    /// <summary>Makes this watcher idle until its next signal, whatever it lacks. Returns false if it has ended.</summary>
+    public bool TryRest()
+    {
+        lock (gate)
+        {
+            isSignalled = end is not null;
+            return end is null;
+        }
+    }
+
     /// <summary>Ends the watch with a reason, and drops what is queued.</summary>
     public void EndWith(LoomException why)
     {

@@ -38,6 +38,11 @@ internal sealed class WatcherReader(WatchHub hub)
             return watcher.End is { } why ? Ended(watcher, why) : Deliver(watcher, kept.Events, kept.Step, kept.Rests);
         }
 
+        if (hub.State.IsAwaited && hub.TryPark(watcher))
+        {
+            return new(null, null, true);
+        }
+
         List<PublishedEvent> found = [];
         long taken = watcher.Take(found, out bool rests);
         CaughtUp step = new(taken, taken, false);

@@ -11,6 +11,9 @@ namespace Loom.Raft.Tests.Replica;
 /// </summary>
 public sealed class LogRetentionTests
 {
+    private const long Reboot = 900_000_000_000;
+
+    private static readonly MemberId Absent = new(2);
     private static readonly ReplicaOptions Options = new()
     {
         Id = new MemberId(1),
@@ -94,6 +97,51 @@ public sealed class LogRetentionTests
         Assert.That(Limit(pins: [450]), Is.EqualTo(450));
         Assert.That(Limit(pins: [390]), Is.EqualTo(900), "6100 bytes");
         Assert.That(Limit(pins: [200, 390, 450]), Is.EqualTo(450), "each member counts by itself");
+    }
+
+    [Test]
+    public void The_log_is_kept_for_a_missing_member_until_a_reboot_would_be_over()
+    {
+        LogRetention retention = Awaiting();
+        PeerView[] silent = [Peer(match: 800, replicating: false)];
+        retention.NoteMissing(Reboot - 1, [Absent]);
+        Assert.That(retention.Limit(Reboot - 1, 900, 1000, log, silent, []), Is.EqualTo(800));
+        Assert.That(retention.Limit(Reboot, 900, 1000, log, silent, []), Is.EqualTo(900));
+
+        retention.NoteMissing(Reboot, []);
+        retention.NoteMissing(Reboot, [Absent]);
+        Assert.That(retention.Limit(Reboot, 900, 1000, log, silent, []), Is.EqualTo(800), "its next absence");
+    }
+
+    [Test]
+    public void A_follower_keeps_its_log_for_a_missing_member_up_to_the_bound_and_then_not_again()
+    {
+        log.TruncateBelow(700);
+        LogRetention retention = Awaiting();
+        Assert.That(retention.Limit(1, 900, 1000, log, [], []), Is.EqualTo(700));
+
+        log.Append([new Entry(1001, 1, EntryKind.Command, 1001, new byte[10])]);
+        Assert.That(retention.Limit(2, 800, 1000, log, [], []), Is.EqualTo(800), "3010 bytes");
+        log.TruncateBelow(800);
+        retention.NoteMissing(3, [Absent]);
+        Assert.That(retention.Limit(3, 900, 1000, log, [], []), Is.EqualTo(900));
+    }
+
+    [Test]
+    public void The_log_for_a_missing_member_gives_way_to_the_disk()
+    {
+        log.TruncateBelow(700);
+        LogRetention retention = Awaiting();
+        Assert.That(retention.GiveUpMissing(1), Is.True);
+        Assert.That(retention.Limit(1, 900, 1000, log, [], []), Is.EqualTo(900));
+        Assert.That(retention.GiveUpMissing(2), Is.False);
+    }
+
+    private static LogRetention Awaiting()
+    {
+        LogRetention retention = new(Options with { RebootTime = Reboot });
+        retention.NoteMissing(0, [Absent]);
+        return retention;
     }
 
     private long Limit(

@@ -11,6 +11,8 @@ namespace Loom.Raft.Tests.Replica;
 /// </summary>
 public sealed class ReplicaSnapshotTests
 {
+    private const long SpareDiskBytes = 1000;
+
     [Test]
     public void A_member_that_was_away_takes_its_state_from_another_and_goes_on()
     {
@@ -224,6 +226,113 @@ public sealed class ReplicaSnapshotTests
         cluster.Until(() => answered);
         Assert.That(captured, Is.Null);
         Assert.That(away.Replica.Failure, Is.Null);
+    }
+
+    /// <summary>L9. Nobody knows who will lead when the member returns, so a follower keeps its log too.</summary>
+    [Test]
+    public void A_member_that_reboots_needs_no_snapshot_although_the_leader_has_died_meanwhile()
+    {
+        (ReplicaCluster cluster, ReplicaNode away) = Rebooting();
+
+        cluster.Kill(cluster.Leader!);
+        cluster.Heal();
+        cluster.WaitForLeader();
+        cluster.Settle(away);
+
+        Assert.That(away.Installed, Is.Zero);
+        cluster.AssertEqual();
+    }
+
+    [Test]
+    public void The_log_for_a_member_that_reboots_is_cut_at_once_when_the_disk_is_full([Values] bool isLogPaused)
+    {
+        (ReplicaCluster cluster, ReplicaNode away) = Rebooting();
+        ReplicaNode full = cluster.Nodes.Single(node => node != away && node != cluster.Leader);
+
+        full.Handle(new ApplyPaused("a value is lost", LacksData: true));
+        Assert.That(full.Log.BaseIndex, Is.LessThanOrEqualTo(away.Log.LastIndex));
+        full.Handle(isLogPaused ? new LogPaused("no space") : new ApplyPaused("no space"));
+
+        Assert.That(full.Log.BaseIndex, Is.GreaterThan(away.Log.LastIndex));
+    }
+
+    [Test]
+    public void The_log_for_a_member_that_reboots_is_cut_before_the_disk_is_low()
+    {
+        (ReplicaCluster cluster, ReplicaNode away) = Rebooting();
+        ReplicaNode leader = cluster.Leader!;
+        CheckpointTaken taken = new(leader.Replica.CheckpointIndex, leader.Replica.PreviousCheckpointIndex);
+
+        leader.Handle(taken with { FreeBytes = SpareDiskBytes });
+        Assert.That(leader.Log.BaseIndex, Is.LessThanOrEqualTo(away.Log.LastIndex));
+        leader.Handle(taken with { FreeBytes = SpareDiskBytes - 1 });
+
+        Assert.That(leader.Log.BaseIndex, Is.GreaterThan(away.Log.LastIndex));
+    }
+
+    /// <summary>S13. The load of a snapshot holds the applier up for as long as a start takes.</summary>
+    [Test]
+    public void A_member_that_loads_a_snapshot_votes_and_acknowledges_writes()
+    {
+        (ReplicaCluster cluster, ReplicaNode loading) = Loading();
+
+        cluster.Kill(cluster.Leader!);
+        cluster.Until(() => cluster.Leader is { } next && next != loading);
+        Raft.Proposals.ProposalRequest write = cluster.Leader!.Propose(5);
+        cluster.Until(() => cluster.Leader!.CompletionOf(write) is { Succeeded: true });
+        Assert.That(loading.Installed, Is.Zero);
+
+        loading.HoldApplier = false;
+        loading.ResumeApplier();
+        cluster.Until(() => loading.Machine.Seen.Contains(5));
+    }
+
+    /// <summary>S13. Such a leader would end no lease.</summary>
+    [Test]
+    public void A_leader_that_loads_a_snapshot_hands_over()
+    {
+        (ReplicaCluster cluster, ReplicaNode loading) = Loading();
+        long deadline = cluster.Now + (5000 * ReplicaCluster.Millisecond);
+
+        cluster.Leader!.Handle(new TransferRequested(new TransferRequest(loading.Id, deadline, null)));
+        cluster.Until(() => cluster.Leader == loading);
+
+        cluster.Until(() => cluster.Leader is { } next && next != loading);
+        Assert.That(loading.Installed, Is.Zero);
+    }
+
+    /// <summary>Returns a cluster that has written far more without one member than its logs usually keep.</summary>
+    private static (ReplicaCluster Cluster, ReplicaNode Away) Rebooting()
+    {
+        ReplicaCluster cluster = new(3, configure: o =>
+            o with
+            {
+                SnapshotCatchUpEntries = 5,
+                RebootTime = 900_000 * ReplicaCluster.Millisecond,
+                SpareDiskBytes = SpareDiskBytes,
+            }
+        )
+        {
+            CheckpointEvery = 3,
+        };
+        cluster.WaitForLeader();
+        ReplicaNode away = cluster.Follower;
+        cluster.Isolate(away);
+        cluster.Run(20_000);
+        Write(cluster, 200);
+        cluster.Run(100);
+        return (cluster, away);
+    }
+
+    /// <summary>Returns a cluster with a member whose log starts at a snapshot, to which it has not switched yet.</summary>
+    private static (ReplicaCluster Cluster, ReplicaNode Loading) Loading()
+    {
+        ReplicaCluster cluster = Cutting();
+        ReplicaNode loading = Away(cluster);
+        loading.HoldApplier = true;
+        cluster.Heal();
+        cluster.Until(() => loading.Log.DurableIndex == cluster.Leader!.Log.LastIndex);
+        return (cluster, loading);
     }
 
     private static ReplicaCluster Cutting() =>

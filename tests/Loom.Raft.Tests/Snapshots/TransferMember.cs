@@ -51,7 +51,7 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
                 ProblemPause = 50_000_000,
             },
             static () => MonotonicClock.Nanoseconds,
-            NullLogger.Instance
+            FetchLog
         );
         Events.OnServe = Source.Serve;
         transport = Open();
@@ -64,6 +64,8 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
     public SnapshotSender Source { get; }
 
     public SnapshotReceiver Fetcher { get; }
+
+    public LinesLog FetchLog { get; } = new();
 
     /// <summary>What it gives; null: it refuses.</summary>
     public byte[]? State { get; set; }
@@ -142,7 +144,7 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
 
     public void HangUp() => transport.Bulk.HangUp();
 
-    public IStateInstallation BeginInstall(SnapshotManifest manifest)
+    public IStateInstallation BeginInstall(SnapshotManifest manifest, LoadMemory memory)
     {
         Assert.That(manifest.Header.ToArray(), Is.EqualTo(new byte[] { 1, 2, 3 }));
         ByteInstallation installation = new(manifest.At);

@@ -58,6 +58,30 @@ public sealed class TransferTests
     }
 
     [Test]
+    public async Task A_member_says_once_that_the_state_does_not_fit_and_asks_until_it_does()
+    {
+        await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "b"]);
+        TransferMember small = cluster["m1"];
+        cluster["m2"].State = [7];
+        List<string?> shown = [];
+        small.OnBegun = _ =>
+        {
+            shown.Add(small.Fetcher.TooLarge);
+            if (shown.Count < 3)
+            {
+                throw new StateTooLargeException($"It needs {shown.Count} GiB.");
+            }
+        };
+
+        small.Fetcher.Want(1);
+
+        Assert.That(small.Take().Installation.Length, Is.EqualTo(1));
+        Assert.That(shown, Is.EqualTo(new[] { null, "It needs 1 GiB.", "It needs 2 GiB." }));
+        Assert.That(small.FetchLog.Lines, Has.Exactly(1).Contains("It needs"));
+        Assert.That(small.Fetcher.TooLarge, Is.Null);
+    }
+
+    [Test]
     public async Task Any_failure_in_serving_a_peer_ends_only_that_connection()
     {
         await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "b"]);

@@ -59,7 +59,7 @@ internal static class GoldenPeerMessages
             Line(new ReadResponse(1, 2), FeedCodec.Encode, FeedCodec.DecodeResponse),
             Line(new SnapshotRequest(1, 2, new(3, 4, 5, Body)), TransferCodec.Encode, TransferCodec.DecodeRequest),
             Line(new SnapshotRefusal(RefusalReason.Busy, "why", 2), TransferCodec.Encode, TransferCodec.DecodeRefusal),
-            Line(new SnapshotOffer(1, Body), TransferCodec.Encode, TransferCodec.DecodeOffer),
+            Line(new SnapshotOffer(1, Body) { Memory = new(5, 4, 3) }, TransferCodec.Encode, TransferCodec.DecodeOffer),
             Line(new SnapshotEnd(1, 2, 3), TransferCodec.Encode, TransferCodec.DecodeEnd),
             FrameLine(),
             .. Numbers<FrameKind>(),

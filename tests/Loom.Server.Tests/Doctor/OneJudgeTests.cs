@@ -30,6 +30,7 @@ internal sealed class OneJudgeTests
         ("low disk", p => p.Everywhere(m => m.Alarms = [new("LOWDISK", 0xb)]), "Critical disk-full b", true),
         ("full disk", p => p["b"].SpacePause = "no space", "Critical disk-full b", false),
         ("full memory", p => p["b"].LacksMemory = true, "Critical memory-low b", true),
+        ("large state", p => p["b"].StateTooLarge = "It needs more.", "Critical memory-low b", true),
         ("corrupt", p => p.Everywhere(m => m.Alarms = [new("CORRUPT", 0xb)]), "Critical data-differs", true),
         ("lost writes", p => p.Everywhere(m => m.Alarms = [new("LOSTWRITES", 0xb)]), "Critical writes-lost b", true),
         ("lost value", p => p["b"].HasLostValues = true, "Critical value-lost b", true),

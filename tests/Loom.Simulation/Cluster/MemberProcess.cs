@@ -125,6 +125,7 @@ internal sealed class MemberProcess
                 SnapshotCatchUpEntries = cluster.Swarm.CatchUpEntries,
                 SnapshotCatchUpBytes = cluster.Swarm.RetainedBytes,
                 MaxRetainedBytes = cluster.Swarm.RetainedBytes,
+                RebootTime = cluster.Swarm.RebootTime,
                 MaxPinnedBytes = cluster.Swarm.PinnedBytes,
                 ReadLeaseIdleDurations = cluster.Swarm.ReadLeaseIdleDurations,
             },

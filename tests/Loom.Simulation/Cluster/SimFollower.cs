@@ -35,7 +35,9 @@ internal sealed class SimFollower(LoomStateMachine machine, WatchChecker checker
         }
     }
 
-    /// <summary>Reads all there is.</summary>
+    public void ReadAll() => Read(int.MaxValue);
+
+    /// <summary>Reads all there is, and must then have seen the newest revision.</summary>
     public void Finish()
     {
         Read(int.MaxValue);
@@ -53,7 +55,7 @@ internal sealed class SimFollower(LoomStateMachine machine, WatchChecker checker
 
     private void Read(int steps)
     {
-        if (machine.Current.IsCondemned || machine.Current.IsAwaited)
+        if (machine.Current.IsCondemned || (machine.Current.IsAwaited && watcher is null))
         {
             return;
         }

@@ -14,6 +14,7 @@ namespace Loom.Simulation.Cluster;
 internal sealed class SimMachine : IReplicatedStateMachine, IDisposable
 {
     private readonly LoomStateMachine machine;
+    private readonly PlannedRoom room = new();
     private readonly LocalReads reads;
     private readonly ApplyLog log;
     private readonly int member;
@@ -27,7 +28,11 @@ internal sealed class SimMachine : IReplicatedStateMachine, IDisposable
             new KeyIndex(),
             records,
             new WatchLimits(RecentRevisions: 8, RecentBytes: 4096, Queued: 2)
-        );
+        )
+        {
+            Room = room,
+        };
+        room.WhileEmpty = WhileEmpty;
         followers = [new(machine, watches, member, 0), new(machine, watches, member, 1)];
         this.log = log;
         this.member = member;
@@ -99,8 +104,12 @@ internal sealed class SimMachine : IReplicatedStateMachine, IDisposable
 
     public IStateSnapshot CaptureSnapshot(StatePosition at) => machine.CaptureSnapshot(at);
 
-    public IStateInstallation BeginInstall(StatePosition at, ReadOnlyMemory<byte> header) =>
-        machine.BeginInstall(at, header);
+    public IStateInstallation BeginInstall(StatePosition at, ReadOnlyMemory<byte> header)
+    {
+        // Half of all snapshots do not fit beside the old state (S13). The index decides, so that no number is drawn.
+        room.Next = new(LoadsAlone: at.Index % 2 == 1);
+        return machine.BeginInstall(at, header);
+    }
 
     public void Switch(IStateInstallation installation) => machine.Switch(installation);
 
@@ -109,6 +118,26 @@ internal sealed class SimMachine : IReplicatedStateMachine, IDisposable
     public void Close() => machine.Close();
 
     public void Dispose() => machine.Dispose();
+
+    /// <summary>Between the old state and the new one, reads must be refused, and watches must miss nothing (S13).</summary>
+    private void WhileEmpty()
+    {
+        foreach (SimFollower follower in followers)
+        {
+            follower.ReadAll();
+        }
+
+        try
+        {
+            _ = reads.Get("k"u8.ToArray());
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.NotInitialized)
+        {
+            return;
+        }
+
+        throw new SimulationFailure("answer", $"n{member} serves a read while it has no state in memory");
+    }
 
     public RangeResult Range(RangeQuery query)
     {

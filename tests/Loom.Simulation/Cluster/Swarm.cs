@@ -53,6 +53,12 @@ internal sealed record Swarm
     /// <summary>From this seed on, each one ends with more writes than some links carry (<see cref="NarrowLinks"/>).</summary>
     public const ulong FirstWithNarrowLinks = 10_000_000;
 
+    /// <summary>From this seed on, members keep their logs for a missing member, as in production (L9).</summary>
+    public const ulong FirstWithReboots = 10_500_000;
+
+    /// <inheritdoc cref="Loom.Raft.Proposals.ReplicaOptions.RebootTime"/>
+    public long RebootTime { get; init; }
+
     /// <summary>The time between two reports of a hash, in ns, or 0.</summary>
     public long ReportInterval { get; init; }
 
@@ -264,6 +270,11 @@ internal sealed record Swarm
         if (seed >= FirstWithNarrowLinks)
         {
             swarm = swarm.WithRoomForLoad();
+        }
+
+        if (seed >= FirstWithReboots)
+        {
+            swarm = swarm with { RebootTime = 20 * swarm.ElectionTimeout };
         }
 
         if (seed >= FirstWithSharedEntries)

@@ -154,7 +154,7 @@ internal sealed class SimFeedLink : IFeedReader
             return;
         }
 
-        SnapshotOffer offer = new(captured.State.EstimatedBytes, SnapshotManifestCodec.Encode(captured.Manifest));
+        SnapshotOffer offer = SnapshotOffer.Of(captured.State, SnapshotManifestCodec.Encode(captured.Manifest));
         feed.Send(FrameKind.SnapshotOffer, offer, TransferCodec.Encode);
         cursor = captured.Manifest.At.Index;
         SendChunk(captured, TransferPosition.Start);

@@ -181,6 +181,15 @@ internal sealed class SpaceTaskTests
     }
 
     [Test]
+    public void A_member_whose_state_has_left_the_memory_keeps_its_alarm()
+    {
+        SpaceTask task = new(Quota, MinFree);
+        SpaceView full = Well with { Alarms = AlarmTable.Empty.With(new Alarm(AlarmKind.NoSpace, Well.Self, true)) };
+        Assert.That(task.Tick(full with { LacksState = true }).Alarms, Is.Empty);
+        Assert.That(task.Tick(full).Alarms.Single().Raises, Is.False);
+    }
+
+    [Test]
     public void An_unwatched_disk_is_never_low() =>
         Assert.That(new SpaceTask(Quota, 0).Tick(Well with { FreeBytes = 0 }).Alarms, Is.Empty);
 

@@ -70,7 +70,7 @@ internal sealed class OwnHistoryTests
     {
         LoomStateMachine machine = new(new KeyIndex(), () => new MemoryRecordStore())
         {
-            IsTooLarge = _ => skipsHistory,
+            Room = new PlannedRoom(new(SkipsHistory: skipsHistory)),
         };
         machine.Open(default);
         return machine;

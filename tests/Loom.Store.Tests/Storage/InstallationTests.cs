@@ -32,10 +32,11 @@ internal sealed class InstallationTests
     }
 
     [Test]
-    public void An_installed_state_replaces_the_old_one_for_good()
+    public void An_installed_state_replaces_the_old_one_for_good([Values] bool loadsAlone)
     {
         using (CheckpointDirectory live = new(Live))
         {
+            live.Machine.Room = new PlannedRoom(new(loadsAlone));
             live.ApplyMixed(3_000);
             live.Checkpoint();
             live.ApplyMixed(3_500);
@@ -313,6 +314,73 @@ internal sealed class InstallationTests
 
         Assert.That(Directory.GetDirectories(Path.Combine(root, moment)), Has.Length.EqualTo(1));
         Assert.That(Directory.GetFiles(Path.Combine(root, moment)), Has.Length.EqualTo(1));
+    }
+
+    /// <summary>S13: the old state leaves the memory only when the new one is whole and durable.</summary>
+    [Test]
+    public void A_transfer_that_breaks_costs_a_small_member_nothing([Values] bool isComplete)
+    {
+        using CheckpointDirectory live = new(Live);
+        live.Machine.Room = new PlannedRoom(new(LoadsAlone: true));
+        live.ApplyMixed(3_000);
+        List<string> before = live.Answers();
+
+        using (IStateInstallation broken = live.Collect(source))
+        {
+            if (isComplete)
+            {
+                broken.Complete();
+            }
+        }
+
+        Assert.That(live.Answers(), Is.EqualTo(before));
+        IStateInstallation next = live.Collect(source);
+        next.Complete();
+        live.Switch(next);
+        Assert.That(live.Answers(), Is.EqualTo(source.Answers()));
+    }
+
+    /// <summary>S13. Method: a copy of the files stands for a kill, and an exception for a load that fails.</summary>
+    [Test]
+    public void A_member_that_ends_with_no_state_in_memory_starts_with_the_snapshot()
+    {
+        using (CheckpointDirectory live = new(Live))
+        {
+            live.Machine.Room = new PlannedRoom(new(LoadsAlone: true))
+            {
+                WhileEmpty = () =>
+                {
+                    Snap("killed");
+                    throw new InsufficientMemoryException();
+                },
+            };
+            live.ApplyMixed(3_000);
+            live.Checkpoint();
+            using IStateInstallation installation = live.Collect(source);
+            installation.Complete();
+            Assert.That(() => live.Switch(installation), Throws.TypeOf<InsufficientMemoryException>());
+        }
+
+        foreach (string path in new[] { Live, Path.Combine(root, "killed") })
+        {
+            using CheckpointDirectory again = new(path, CheckpointDirectory.Origin(logBase: 8_000));
+            Assert.That(again.Answers(), Is.EqualTo(source.Answers()));
+            Assert.That(Directory.GetDirectories(path), Has.Length.EqualTo(1), "the old records are gone");
+        }
+    }
+
+    [Test]
+    public void An_observer_that_skips_the_history_loads_the_rest_from_its_disk()
+    {
+        using CheckpointDirectory live = new(Live);
+        live.Machine.Room = new PlannedRoom(new(LoadsAlone: true, SkipsHistory: true));
+        IStateInstallation installation = live.Collect(source);
+        installation.Complete();
+
+        live.Switch(installation);
+
+        source.Machine.DropHistory(source.Machine.Revision);
+        Assert.That(live.Answers(), Is.EqualTo(source.Answers()));
     }
 
     [Test]

@@ -1,0 +1,176 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Loom.Scenarios.Processes;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios;
+
+/// <summary>
+/// Goal: a member with room for one state catches up, and one without says what it needs (S13). Method: the heap of the
+/// member south is small, and long keys fill it quickly.
+/// </summary>
+[NonParallelizable]
+[Category(Tier.Full)]
+internal sealed partial class CatchUpMemoryTests
+{
+    private const int SmallHeapMiB = 128;
+    private const int KeysInStep = 1000;
+    private const int KeyBytes = 1000;
+    private const string Unloaded = "the old state has left the memory";
+    private const string Erased = "no longer hold anything that was deleted";
+    private const string Refusal = "cannot catch up";
+
+    [Test]
+    public async Task A_member_with_room_for_one_state_takes_a_snapshot([Values] bool isKilled)
+    {
+        using ProcessCluster cluster = await Clusters.ThreeAsync();
+        MemberProcess small = cluster["south"];
+        await using LoomClient client = Probes.ClientOf(cluster["east"]);
+        await PutAsync(client, steps: 44);
+        await cluster.WaitUntilServingAsync();
+        await small.TerminateAsync();
+        await PutAsync(client, steps: 1, first: 44);
+        await CutLogsAsync(cluster);
+        Start(cluster, small, SmallHeapMiB);
+        await small.WaitUntilSaysAsync(Unloaded);
+        if (isKilled)
+        {
+            small.Kill();
+            Start(cluster, small, SmallHeapMiB);
+        }
+
+        await AssertHasAsync(small, steps: 45);
+    }
+
+    [Test]
+    public async Task A_member_that_cannot_fit_catches_up_with_the_heap_that_it_names()
+    {
+        using ProcessCluster cluster = await Clusters.ThreeAsync();
+        await using LoomClient client = Probes.ClientOf(cluster["east"]);
+        MemberProcess small = await StartTooSmallAsync(cluster, client);
+        int named = HeapNamedBy(small);
+
+        await small.TerminateAsync();
+        Start(cluster, small, named);
+
+        await AssertHasAsync(small, steps: 110);
+        await using LoomClient writer = Probes.ClientOf(small);
+        await writer.PutAsync("it takes puts", 1);
+    }
+
+    [Test]
+    public async Task A_member_that_cannot_fit_says_so_once_and_catches_up_when_the_state_has_shrunk()
+    {
+        using ProcessCluster cluster = await Clusters.ThreeAsync();
+        await using LoomClient client = Probes.ClientOf(cluster["east"]);
+        MemberProcess small = await StartTooSmallAsync(cluster, client);
+
+        for (int step = 10; step < 110; step++)
+        {
+            await client.DeleteAsync(KeyRange.Prefix($"keys/{step:d3}/"));
+        }
+
+        await Wait.UntilAsync(
+            () => CommandRun.OfAsync("doctor", "--endpoints", cluster.Endpoints()),
+            doctor => doctor.Output.Contains("Or drop the history", StringComparison.Ordinal)
+        );
+        CommandRun compact = await CommandRun.OfAsync("compact", "--all", "--endpoints", cluster["east"].Endpoint);
+        Assert.That(compact.Code, Is.Zero, compact.Error);
+
+        await AssertHasAsync(small, steps: 10);
+        Assert.That(small.Lines, Has.Exactly(1).Contains(Refusal));
+    }
+
+    [Test]
+    public async Task An_observer_that_cannot_fit_catches_up_with_the_heap_that_it_names()
+    {
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await using LoomClient client = Probes.ClientOf(cluster.Members);
+        await PutAsync(client, steps: 110);
+        string url = $"http://127.0.0.1:{FreePorts.Take()}";
+        int named;
+        using (WatchedProcess small = Observe(cluster, url, SmallHeapMiB))
+        {
+            await small.WaitUntilSaysAsync(Refusal);
+            named = HeapNamedBy(small);
+            await small.TerminateAsync();
+        }
+
+        using WatchedProcess observer = Observe(cluster, url, named);
+
+        await observer.WaitUntilReadyAsync();
+        await using LoomClient reader = new(new LoomClientOptions { Endpoints = [url], FollowMembers = false });
+        Assert.That(await CountAsync(reader), Is.EqualTo(110 * KeysInStep));
+    }
+
+    private static int HeapNamedBy(WatchedProcess replica) =>
+        int.Parse(NamedHeap().Match(replica.Error).Groups[1].Value, CultureInfo.InvariantCulture);
+
+    private static WatchedProcess Observe(ProcessCluster cluster, string url, int heapMiB) =>
+        NodeProgram.Serve(
+            cluster.Root,
+            ["--exit-with-stdin", "--observer", "--listen-client-urls", url],
+            new Dictionary<string, string>
+            {
+                ["LOOM_SEEDS"] = cluster.Members[0].PeerUrl,
+                ["LOOM_INITIAL_CLUSTER_TOKEN"] = ProcessCluster.Token,
+                ["TMPDIR"] = cluster.Root,
+                ["DOTNET_GCHeapHardLimit"] = $"{heapMiB << 20:x}",
+            }
+        );
+
+    private static async Task<long> CountAsync(LoomClient client) =>
+        (await client.RangeAsync(new RangeQuery(KeyRange.Prefix("keys/")) { CountOnly = true })).TotalCount;
+
+    /// <summary>Fills the cluster beyond the small heap, while its third member is down, and then starts that one.</summary>
+    private static async Task<MemberProcess> StartTooSmallAsync(ProcessCluster cluster, LoomClient client)
+    {
+        MemberProcess small = cluster["south"];
+        await small.TerminateAsync();
+        await PutAsync(client, steps: 110);
+        await CutLogsAsync(cluster);
+        Start(cluster, small, SmallHeapMiB);
+        await small.WaitUntilSaysAsync(Refusal);
+        Assert.That(small.Error, Does.Contain("Or delete keys"));
+        return small;
+    }
+
+    private static void Start(ProcessCluster cluster, MemberProcess member, int heapMiB)
+    {
+        member.Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{heapMiB << 20:x}" };
+        cluster.Start(member);
+    }
+
+    private static async Task PutAsync(LoomClient client, int steps, int first = 0)
+    {
+        for (int step = first; step < first + steps; step++)
+        {
+            await client.TransactAsync(new([], [.. Enumerable.Range(0, KeysInStep).Select(i => PutOf(step, i))], []));
+        }
+
+        static PutOperation PutOf(int step, int number) =>
+            new(Encoding.UTF8.GetBytes($"keys/{step:d3}/{number}".PadRight(KeyBytes, '.')), new byte[1]);
+    }
+
+    /// <summary>An erase renews the logs of the running members, so that only a snapshot helps the third.</summary>
+    private static async Task CutLogsAsync(ProcessCluster cluster)
+    {
+        await CommandRun.OfAsync("erase", "--yes", "--wait", "1s", "--endpoints", cluster["east"].Endpoint);
+        await cluster["east"].WaitUntilSaysAsync(Erased);
+        await cluster["west"].WaitUntilSaysAsync(Erased);
+    }
+
+    private static async Task AssertHasAsync(MemberProcess member, int steps)
+    {
+        await Wait.UntilAsync(() => member.ProbeAsync("/readyz"), probe => probe.IsGreen, _ => member.Tail());
+        await using LoomClient client = Probes.ClientOf(member);
+        Assert.That(await CountAsync(client), Is.EqualTo(steps * KeysInStep));
+        Assert.That(member.Error, Does.Not.Contain(nameof(OutOfMemoryException)));
+    }
+
+    [GeneratedRegex(@"a heap of (\d+) MiB")]
+    private static partial Regex NamedHeap();
+}
