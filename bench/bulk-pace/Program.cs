@@ -4,11 +4,17 @@ using System.Diagnostics;
 using Loom.Bench.Bank;
 
 string name = args[1];
-Dictionary<string, string> peers = args[2].Split(',').Select(peer => peer.Split('=')).ToDictionary(p => p[0], p => p[1]);
+Dictionary<string, string> peers = args[2]
+    .Split(',')
+    .Select(peer => peer.Split('='))
+    .ToDictionary(p => p[0], p => p[1]);
 LoomOptions options = new() { DataDirectory = args[0], Name = name };
 if (peers.ContainsKey(name))
 {
-    options.InitialCluster = [.. peers.Select(peer => new InitialMember(peer.Key, peer.Key, MemberRole.Voter, [peer.Value]))];
+    options.InitialCluster =
+    [
+        .. peers.Select(peer => new InitialMember(peer.Key, peer.Key, MemberRole.Voter, [peer.Value])),
+    ];
 }
 else
 {
@@ -108,7 +114,8 @@ static async Task<double> UntilAsync(Func<Task> call)
     return Now() - start;
 }
 
-static int Repeat(Func<Task> call) => Task.Run(async () =>
+static int Repeat(Func<Task> call) =>
+    Task.Run(async () =>
     {
         while (true)
         {

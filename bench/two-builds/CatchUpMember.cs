@@ -32,7 +32,8 @@ internal sealed class CatchUpMember(LoomStore store, int records)
             Console.WriteLine("done");
         }
 
-        InitialMember MemberAt(int i) => new($"m{i}", $"dc{i}", MemberRole.Voter, [$"http://127.0.0.1:{firstPort + i}"]);
+        InitialMember MemberAt(int i) =>
+            new($"m{i}", $"dc{i}", MemberRole.Voter, [$"http://127.0.0.1:{firstPort + i}"]);
     }
 
     private Task RunAsync(string[] step) =>
@@ -65,7 +66,9 @@ internal sealed class CatchUpMember(LoomStore store, int records)
     private Task LoadAsync()
     {
         AddIndexes();
-        return accounts.LoadAsync(Enumerable.Range(0, records).Select(id => BankAccount.Open(id, records)), one => one.Id);
+        return accounts.LoadAsync(Enumerable.Range(0, records).Select(id => BankAccount.Open(id, records)), one =>
+            one.Id
+        );
     }
 
     /// <summary>Changes the balances of this many accounts, in a scattered order.</summary>
@@ -109,7 +112,8 @@ internal sealed class CatchUpMember(LoomStore store, int records)
             TState state,
             Exception? exception,
             Func<TState, Exception?, string> formatter
-        ) => Console.WriteLine($"{eventId.Name}: {formatter(state, exception)} {exception?.GetBaseException().Message}");
+        ) =>
+            Console.WriteLine($"{eventId.Name}: {formatter(state, exception)} {exception?.GetBaseException().Message}");
 
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;

@@ -28,5 +28,10 @@ public sealed partial class LoomStore
     public static async Task<LoomStore> OpenAsync(
         LoomOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => new(await LoomStoreFactory.OpenAsync(options ?? new LoomOptions(), new(), new(), cancellationToken).ConfigureAwait(false));
+    ) =>
+        new(
+            await LoomStoreFactory
+                .OpenAsync(options ?? new LoomOptions(), new(), new(), cancellationToken)
+                .ConfigureAwait(false)
+        );
 }

@@ -129,16 +129,16 @@ public sealed partial class LoomStore : ILoomReplica
         RaftNodeStatus raft = status.Raft;
         Member? self = status.Listed.Find(raft.MemberId);
         return new StoreInfo
-            {
-                Revision = status.Revision,
-                Epoch = status.Epoch,
-                IsPausedAfterRestore = status.IsPausedAfterRestore,
-                ClusterTime = TimeSpan.FromTicks(Replica.LogTime / TimeSpan.NanosecondsPerTick),
-                MemberName = self?.Name,
-                Datacenter = self?.Datacenter ?? raft.ObserverDatacenter ?? "",
-                HasQuorum = status.HasQuorum,
-                QuotaBytes = status.QuotaBytes,
-            };
+        {
+            Revision = status.Revision,
+            Epoch = status.Epoch,
+            IsPausedAfterRestore = status.IsPausedAfterRestore,
+            ClusterTime = TimeSpan.FromTicks(Replica.LogTime / TimeSpan.NanosecondsPerTick),
+            MemberName = self?.Name,
+            Datacenter = self?.Datacenter ?? raft.ObserverDatacenter ?? "",
+            HasQuorum = status.HasQuorum,
+            QuotaBytes = status.QuotaBytes,
+        };
     }
 
     /// <inheritdoc/>

@@ -1,3 +1,4 @@
+using Loom.Store.Access;
 using Loom.TestSupport;
 using NUnit.Framework;
 using NUnit.Framework.Constraints;
@@ -28,13 +29,14 @@ internal sealed class StoreReplicaTests
     [Test]
     public async Task A_store_that_a_host_made_says_that_it_is_not_open_until_it_gets_its_replica()
     {
-        await using LoomStore store = new();
+        AwaitedReplica awaited = new();
+        await using LoomStore store = new(awaited);
         Assert.That(() => store.Get(Key), Stopped("not open yet"));
-        Assert.That(() => store.As(LoomIdentity.Anonymous), Stopped("not open yet"));
+        Assert.That(() => store.As(LoomIdentity.Anonymous).Get(Key), Stopped("not open yet"));
         Assert.That(async () => await store.PutAsync(Key, Key), Stopped("not open yet"));
         await store.DisposeAsync();
 
-        store.Open(ImmediateNode.OpenStore().Replica);
+        Assert.That(awaited.TryComplete(ImmediateNode.OpenStore().Replica), Is.True);
         await store.PutAsync(Key, Key);
         Assert.That(store.Get(Key), Is.Not.Null);
     }

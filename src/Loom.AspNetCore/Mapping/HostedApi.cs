@@ -27,7 +27,15 @@ namespace Loom.AspNetCore.Mapping;
 internal sealed class HostedApi : IAsyncDisposable
 {
     /// <summary>The starts of the routes that are served before the store is open.</summary>
-    private static readonly string[] ProbeRoutes = ["/livez", "/readyz", "/health", "/lb/", "/version", "/grpc.health."];
+    private static readonly string[] ProbeRoutes =
+    [
+        "/livez",
+        "/readyz",
+        "/health",
+        "/lb/",
+        "/version",
+        "/grpc.health.",
+    ];
 
     private readonly ClientEndpoint endpoint;
     private readonly ILoomReplica store;

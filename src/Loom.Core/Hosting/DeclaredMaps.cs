@@ -15,8 +15,12 @@ namespace Loom.Core.Hosting;
 /// first server. But a host must also start without a quorum, which it may be needed for. So the start waits only briefly, and a
 /// later refusal stops the host. If the store opens after the start, the brief wait comes before the host is ready.
 /// </remarks>
-internal sealed class DeclaredMaps(ILoomStore store, IReadOnlyList<MapIndexes> maps, IStoreOpening? opening, ILoggerFactory? logs)
-    : BackgroundService
+internal sealed class DeclaredMaps(
+    ILoomStore store,
+    IReadOnlyList<MapIndexes> maps,
+    IStoreOpening? opening,
+    ILoggerFactory? logs
+) : BackgroundService
 {
     private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(2);
 

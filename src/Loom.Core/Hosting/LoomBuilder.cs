@@ -120,8 +120,7 @@ public sealed partial class LoomBuilder
     internal static ILoomStore StoreIn(IServiceProvider provider, string? name) =>
         name is null ? provider.GetRequiredService<ILoomStore>() : provider.GetRequiredKeyedService<ILoomStore>(name);
 
-    internal Task OpenedOf(IServiceProvider provider) =>
-        OpeningOf(provider)?.Opened ?? Task.CompletedTask;
+    internal Task OpenedOf(IServiceProvider provider) => OpeningOf(provider)?.Opened ?? Task.CompletedTask;
 
     private IStoreOpening? OpeningOf(IServiceProvider provider) =>
         provider.GetKeyedService<IStoreOpening>(StoreServices.KeyOf(Name));

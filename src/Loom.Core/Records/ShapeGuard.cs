@@ -120,7 +120,11 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     /// <param name="store">The store.</param>
     /// <param name="pauseAfter">Returns the pause before a retry, or null to throw the error. Without it there is no retry.</param>
     /// <param name="ct">Stops the waiting.</param>
-    public async Task CheckWriteAsync(ILoomStore store, Func<LoomException, TimeSpan?>? pauseAfter, CancellationToken ct)
+    public async Task CheckWriteAsync(
+        ILoomStore store,
+        Func<LoomException, TimeSpan?>? pauseAfter,
+        CancellationToken ct
+    )
     {
         await store.WaitUntilOpenAsync(ct).ConfigureAwait(false);
         await RetryAsync(() => CheckOf(store).RecordAsync(store, ct), pauseAfter, ct).ConfigureAwait(false);

@@ -25,7 +25,12 @@ internal sealed class SteppedDelete(Action<long>? progress)
     /// <param name="step">Deletes among the first keys of a range, up to a number, and calls <see cref="Add"/>. It
     /// returns the rest of the range, or null at its end.</param>
     /// <param name="ct">Stops the wait between two steps.</param>
-    public async Task<long> RunAsync(ILoomStore store, KeyRange range, Func<KeyRange, int, Task<KeyRange?>> step, CancellationToken ct)
+    public async Task<long> RunAsync(
+        ILoomStore store,
+        KeyRange range,
+        Func<KeyRange, int, Task<KeyRange?>> step,
+        CancellationToken ct
+    )
     {
         try
         {

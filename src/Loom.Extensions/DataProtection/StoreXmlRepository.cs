@@ -12,7 +12,8 @@ namespace Loom.Extensions.DataProtection;
 /// Stores the key ring of Data Protection, with one key of the store for each XML element. The interface is
 /// synchronous, so calls block their thread, for <c>LoomOptions.RequestTimeout</c> at most.
 /// </summary>
-internal sealed class StoreXmlRepository(ILoomStore store, string prefix, KeyRingPreload preload, ILogger log) : IDeletableXmlRepository
+internal sealed class StoreXmlRepository(ILoomStore store, string prefix, KeyRingPreload preload, ILogger log)
+    : IDeletableXmlRepository
 {
     public IReadOnlyCollection<XElement> GetAllElements() => [.. Read().Select(Parse)];
 

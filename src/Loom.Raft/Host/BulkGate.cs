@@ -54,17 +54,18 @@ internal sealed class BulkGate(Func<long, Task<string?>> findLaggard, Func<long>
     }
 
     /// <summary>Registers the topic of <see cref="AskSourceAsync"/>. An observer needs no gate, and passes null.</summary>
-    public static void Serve(MemberRpc rpc, BulkGate? own) => _ = rpc.Handle(
-        Topic,
-        async (_, token) =>
-        {
-            TimeSpan allowed = own is null ? Slice : await own.AskAsync(token).ConfigureAwait(false);
-            byte[] response = new byte[sizeof(long)];
-            BinaryPrimitives.WriteInt64LittleEndian(response, allowed.Ticks);
-            return response;
-        },
-        isForObservers: true
-    );
+    public static void Serve(MemberRpc rpc, BulkGate? own) =>
+        _ = rpc.Handle(
+            Topic,
+            async (_, token) =>
+            {
+                TimeSpan allowed = own is null ? Slice : await own.AskAsync(token).ConfigureAwait(false);
+                byte[] response = new byte[sizeof(long)];
+                BinaryPrimitives.WriteInt64LittleEndian(response, allowed.Ticks);
+                return response;
+            },
+            isForObservers: true
+        );
 
     /// <inheritdoc cref="IRaftNode.AskPaceAsync"/>
     public async ValueTask<TimeSpan> AskAsync(CancellationToken token)

@@ -107,6 +107,7 @@ internal sealed class LoadMonitor : IDisposable
             rebuild.Finish();
         }
 
-        private static Func<string> IndexStep(long all) => () => Invariant($"It builds the indexes of {all:N0} records");
+        private static Func<string> IndexStep(long all) =>
+            () => Invariant($"It builds the indexes of {all:N0} records");
     }
 }

@@ -57,7 +57,8 @@ internal sealed class StateSnapshot(
         StateCursor? end;
         try
         {
-            end = cursor.Block == StateCursor.Planning ? Plan(source, cursor, maxBytes) : Take(source, cursor, maxBytes);
+            end =
+                cursor.Block == StateCursor.Planning ? Plan(source, cursor, maxBytes) : Take(source, cursor, maxBytes);
         }
         catch (LoomException exception)
         {

@@ -192,8 +192,7 @@ internal sealed class RecordDirectory : IRecordDirectory
     {
         CheckpointName name = new(index);
         List<Exception> damage = [];
-        current =
-            TryRecover(new(name, Files.Read(name)), before: null, _ => rebuild(), damage)
+        current = TryRecover(new(name, Files.Read(name)), before: null, _ => rebuild(), damage)
             ?? throw RaftException.Corruption(
                 $"The snapshot of entry {index} cannot be loaded from {path}: {damage[0].Message} Restart this member: it then copies the state again."
             );

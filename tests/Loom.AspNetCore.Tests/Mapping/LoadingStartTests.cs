@@ -60,7 +60,9 @@ internal sealed class LoadingStartTests
         load.Release();
         await reader.ExecuteTask.WaitAsync(WebMember.Timeout);
         Assert.That(reader.Result, Is.EqualTo("found"));
-        await Wait.UntilAsync(async () => (await member.AskAsync(member.Client + "/readyz")).Status == HttpStatusCode.OK);
+        await Wait.UntilAsync(async () =>
+            (await member.AskAsync(member.Client + "/readyz")).Status == HttpStatusCode.OK
+        );
         Assert.That((await member.AskAsync(member.Web + "/key")).Text, Is.EqualTo("found"));
         Assert.That(load.Events, Does.Contain(StoreEvents.Loaded));
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Raft;
+using Loom.Store.Access;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
@@ -91,7 +92,8 @@ internal sealed class StoreConfigurationTests
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Stopped)
         );
         List<LoomErrorCode> faults = [];
-        LoomStore later = new();
+        AwaitedReplica awaited = new();
+        LoomStore later = new(awaited);
         IConfigurationRoot configuration = new ConfigurationBuilder()
             .AddLoom(later, "config/", options =>
             {
@@ -102,7 +104,7 @@ internal sealed class StoreConfigurationTests
         Assert.That(configuration.AsEnumerable(), Is.Empty);
         await using LoomStore store = ImmediateNode.OpenStore();
         await PutAsync(store, "config/a", "1");
-        later.Open(store.Replica);
+        Assert.That(awaited.TryComplete(store.Replica), Is.True);
         await Wait.UntilAsync(() => configuration["a"] == "1");
         Assert.That(faults, Is.Not.Empty.And.All.EqualTo(LoomErrorCode.Stopped));
         await PutAsync(store, "config/a", "2");

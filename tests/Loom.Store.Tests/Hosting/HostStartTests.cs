@@ -74,7 +74,10 @@ internal sealed class HostStartTests
             options => options.DirectoryLockTimeout = TimeSpan.FromMilliseconds(200),
             loom => loom.Services.AddHostedService<Seeder>()
         );
-        await Assert.ThatAsync(() => host.RunAsync().WaitAsync(Wait.Timeout), ErrorCode.IsThrown(LoomErrorCode.CannotOpen));
+        await Assert.ThatAsync(
+            () => host.RunAsync().WaitAsync(Wait.Timeout),
+            ErrorCode.IsThrown(LoomErrorCode.CannotOpen)
+        );
     }
 
     [Test]

@@ -80,15 +80,19 @@ internal sealed class WaitingCallsTests : IAsyncDisposable
         Revision first = await start.Store.PutAsync(Key, Key);
         await start.Store.PutAsync(Key, Key);
 
-        WatchBatch batch = await watch.FirstAsync().AsTask().WaitAsync(Wait.Timeout);
-        Assert.That(batch.Events[0].Current.ModRevision, Is.EqualTo(first));
+        await using IAsyncEnumerator<WatchBatch> batches = watch.GetAsyncEnumerator();
+        Assert.That(await batches.MoveNextAsync().AsTask().WaitAsync(Wait.Timeout), Is.True);
+        Assert.That(batches.Current.Events[0].KeyValue.ModRevision, Is.EqualTo(first));
     }
 
     [Test]
     public async Task Requests_block_only_a_few_threads_and_take_none_from_a_service()
     {
         Begin(Wait.Timeout);
-        Task[] gets = [.. Enumerable.Range(0, AwaitedReplica.MaxBlockedRequests + 1).Select(_ => Get(isService: false))];
+        Task[] gets =
+        [
+            .. Enumerable.Range(0, AwaitedReplica.MaxBlockedRequests + 1).Select(_ => Get(isService: false)),
+        ];
         Task refused = await Task.WhenAny(gets);
         await Assert.ThatAsync(() => refused, ErrorCode.IsThrown(LoomErrorCode.NotInitialized));
         Task ofService = Get(isService: true);
@@ -104,15 +108,15 @@ internal sealed class WaitingCallsTests : IAsyncDisposable
     {
         Begin(Wait.Timeout);
         Task[] calls = await AsRequestAsync(() =>
-            Enumerable.Range(0, AwaitedReplica.MaxWaitingCalls + 1).Select(_ => Wait()).ToArray()
+            Enumerable.Range(0, AwaitedReplica.MaxWaitingCalls + 1).Select(_ => WaitAsync()).ToArray()
         );
         await Assert.ThatAsync(() => calls[^1], ErrorCode.IsThrown(LoomErrorCode.NotInitialized));
-        Task ofService = await AsServiceAsync(Wait);
+        Task ofService = await AsServiceAsync(WaitAsync);
 
         Open();
         await Task.WhenAll([.. calls[..^1], ofService]);
 
-        Task Wait() => start.Replica.WaitAsync(default).AsTask();
+        Task WaitAsync() => start.Replica.WaitAsync(default).AsTask();
     }
 
     [Test]

@@ -135,11 +135,12 @@ internal sealed class BulkPaceTests
     }
 
     /// <summary>Waits until each member holds its bulk work.</summary>
-    private Task UntilHeldAsync() => Task.WhenAll(
-        cluster.Running.Select(server =>
-            Wait.UntilAsync(async () => await server.Store.AskPaceAsync(default) == TimeSpan.Zero)
-        )
-    );
+    private Task UntilHeldAsync() =>
+        Task.WhenAll(
+            cluster.Running.Select(server =>
+                Wait.UntilAsync(async () => await server.Store.AskPaceAsync(default) == TimeSpan.Zero)
+            )
+        );
 
     /// <summary>Returns whether bulk work gets this many slices of time in a row.</summary>
     private async Task<bool> TryGetSlicesAsync(int count)

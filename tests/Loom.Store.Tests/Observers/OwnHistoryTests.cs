@@ -5,6 +5,7 @@ using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Tests.Rules;
 using Loom.Testing.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Observers;
