@@ -18,7 +18,7 @@ internal sealed partial class KeyIndex
         private readonly KeyIndex index;
         private readonly List<KeyBranch> open = [];
         private readonly List<RetiredBlock> left = [];
-        private readonly List<int> found = [];
+        private readonly List<int> found;
         private KeyLeaf leaf;
 
         /// <summary>
@@ -27,6 +27,7 @@ internal sealed partial class KeyIndex
         public Loader(long expectedKeys)
         {
             index = new(expectedKeys);
+            found = new((int)Math.Clamp(expectedKeys, 0, 1 << 24));
             leaf = new(index.building);
         }
 

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Runtime.InteropServices;
 using Loom.Raft;
 using Loom.Store.Mvcc;
@@ -34,8 +33,7 @@ internal sealed partial class IndexRebuild : IRecordRebuild
     private readonly KeyIndex.Loader loader;
     private readonly List<(ReadOnlyMemory<byte> Key, long Lease)> attached = [];
     private readonly SortedDictionary<RecordKey, int> pieces = [];
-    private readonly List<Arrival> arrivals = new(Ahead);
-    private readonly ArrayBufferWriter<byte> arrivalKeys = new();
+    private readonly RecordArrivals arrivals;
 
     /// <summary>
     /// Starts a rebuild for the state that a header describes. The records must add up to the header's sums, which
@@ -50,6 +48,7 @@ internal sealed partial class IndexRebuild : IRecordRebuild
         leases = header.State.Leases;
         loader = new(header.LiveKeys);
         deletes = new(compactRevision);
+        arrivals = new(NoteAll);
         loader.Secondary.Load(header.State.Catalog);
 
         // Size the lists in advance, because one that grows by doubling takes up to three times the memory.
@@ -115,29 +114,12 @@ internal sealed partial class IndexRebuild : IRecordRebuild
             return;
         }
 
-        loader.Expect(header.Key);
-        arrivalKeys.Write(header.Key);
-        arrivalKeys.Write(header.Tail);
-        arrivals.Add(
-            new(
-                header.Key.Length,
-                header.Tail.Length,
-                new(at, header.IsTombstone),
-                mark,
-                header.Create,
-                header.Version,
-                header.Lease
-            )
-        );
-        if (arrivals.Count == Ahead)
-        {
-            NoteArrivals();
-        }
+        arrivals.Add(at, header, mark);
     }
 
     public void Finish()
     {
-        NoteArrivals();
+        arrivals.Complete();
         deletes.Clear();
         List<KeyVersion> versions = [];
         EntryRebuild entries = BeginEntries();
@@ -214,17 +196,18 @@ internal sealed partial class IndexRebuild : IRecordRebuild
         }
     }
 
-    private void NoteArrivals()
+    /// <summary>Puts a batch of records into the index. It may run on another thread, while the next batch is read.</summary>
+    private void NoteAll(ReadOnlySpan<Arrival> records, ReadOnlySpan<byte> bytes)
     {
-        ReadOnlySpan<byte> rest = arrivalKeys.WrittenSpan;
-        foreach (ref readonly Arrival arrival in CollectionsMarshal.AsSpan(arrivals))
+        for (int i = 0; i < records.Length; i++)
         {
-            Note(rest[..arrival.KeyBytes], rest.Slice(arrival.KeyBytes, arrival.TailBytes), arrival);
-            rest = rest[(arrival.KeyBytes + arrival.TailBytes)..];
-        }
+            if (i + Ahead < records.Length)
+            {
+                loader.Expect(records[i + Ahead].KeyIn(bytes));
+            }
 
-        arrivals.Clear();
-        arrivalKeys.ResetWrittenCount();
+            Note(records[i].KeyIn(bytes), records[i].TailIn(bytes), records[i]);
+        }
     }
 
     private void Note(ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> tail, in Arrival record)
@@ -349,19 +332,6 @@ internal sealed partial class IndexRebuild : IRecordRebuild
 
     private static LoomException Damaged(string what) =>
         new(LoomErrorCode.Corruption, $"the records do not belong to their checkpoint: {what}.");
-
-    /// <summary>
-    /// A loaded record that waits to be added to the rebuilt index. Its key has been prefetched, but not looked up yet.
-    /// </summary>
-    private readonly record struct Arrival(
-        int KeyBytes,
-        int TailBytes,
-        KeyChange Change,
-        RecordMark Mark,
-        long Create,
-        long Version,
-        long Lease
-    );
 
     private readonly struct LoadedChange(KeyChange change, RecordMark mark, int tail, int next)
         : IComparable<LoadedChange>

@@ -36,10 +36,11 @@ internal sealed class HintFiles(string directory, int segmentBytes)
     public void Read(long from, long until, RecordVisitor? visit, Action<long, long>? gap)
     {
         HintCodec codec = new();
+        byte[] buffer = [];
         while (from < until)
         {
             long end = Math.Min(until, EndOfFile(from));
-            foreach (HintBlock block in Blocks(from / segmentBytes).TakeWhile(one => one.From < end))
+            foreach (HintBlock block in Blocks(from / segmentBytes, ref buffer).TakeWhile(one => one.From < end))
             {
                 if (block.Until <= from)
                 {
@@ -149,7 +150,8 @@ internal sealed class HintFiles(string directory, int segmentBytes)
             Posix.FlushDirectory(directory);
         }
 
-        List<HintBlock> last = Blocks(address / segmentBytes);
+        byte[] buffer = [];
+        List<HintBlock> last = Blocks(address / segmentBytes, ref buffer);
         if (last.Exists(block => block.Until > address))
         {
             Rewrite(address / segmentBytes, last.FindAll(block => block.From < address), address);
@@ -179,18 +181,25 @@ internal sealed class HintFiles(string directory, int segmentBytes)
 
     /// <summary>
     /// Returns the intact blocks of the hint file that describes the record file with the number
-    /// <paramref name="segment"/>, sorted by address. A missing or unreadable file has none.
+    /// <paramref name="segment"/>, sorted by address. A missing or unreadable file has none. The blocks lie in
+    /// <paramref name="buffer"/>, which grows if it must. A new array for each file would raise the peak of a start.
     /// </summary>
-    private List<HintBlock> Blocks(long segment)
+    private List<HintBlock> Blocks(long segment, ref byte[] buffer)
     {
         try
         {
             using FileStream file = new(PathOf(segment), FileMode.Open, FileAccess.Read, Shared, 0);
-            byte[] bytes = GC.AllocateUninitializedArray<byte>((int)Math.Min(file.Length, 4L * segmentBytes));
+            int length = (int)Math.Min(file.Length, 4L * segmentBytes);
+            if (buffer.Length < length)
+            {
+                buffer = GC.AllocateUninitializedArray<byte>(length + (length / 8));
+            }
+
+            int read = file.ReadAtLeast(buffer.AsSpan(0, length), length, throwOnEndOfStream: false);
             return
             [
                 .. HintCodec
-                    .Split(bytes.AsMemory(0, file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)))
+                    .Split(buffer.AsMemory(0, read))
                     .Where(block => block.From / segmentBytes == segment)
                     .OrderBy(block => block.From),
             ];
