@@ -51,7 +51,7 @@ async Task<object> RunAsync(string command, int records)
         case "start-loads":
             return Repeat(() => accounts.LoadAsync(Accounts(records), account => account.Id));
         case "start-updates":
-            return Repeat(() => accounts.UpdateInStepsAsync(Post));
+            return Repeat(UpdateAllAsync);
         case "start-build":
             LoomMap<long, Account> next = store.Map<long, Account>("accounts");
             return Task.Run(() => next.AddIndex("email", account => account.Email).RebuildAsync()).Id;
@@ -76,6 +76,26 @@ IEnumerable<Account> Accounts(int records)
         yield return Account.Open(id, records);
     }
 }
+
+#if HAS_UPDATE_IN_STEPS
+Task UpdateAllAsync() => accounts.UpdateInStepsAsync(Post);
+#else
+// A build without that call needs a loop of transactions, as the application would have written it.
+async Task UpdateAllAsync()
+{
+    long count = await accounts.All().CountAsync();
+    foreach (int[] ids in Enumerable.Range(0, (int)count).Chunk(500))
+    {
+        await store.CommitAsync(async t =>
+        {
+            foreach (long id in ids)
+            {
+                t.Put(accounts, id, Post((await t.GetAsync(accounts, id))!));
+            }
+        });
+    }
+}
+#endif
 
 Account Post(Account account)
 {

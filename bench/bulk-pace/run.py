@@ -24,6 +24,7 @@ PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
     <TargetFramework>net10.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
+    <DefineConstants>{constants}</DefineConstants>
     <InvariantGlobalization>true</InvariantGlobalization>
   </PropertyGroup>
   <ItemGroup>
@@ -38,7 +39,9 @@ def build(checkout, folder):
     if checkout.endswith(".dll"):
         return checkout
     folder.mkdir()
-    (folder / "replica.csproj").write_text(PROJECT.format(source=HERE, checkout=pathlib.Path(checkout).resolve()))
+    checkout = pathlib.Path(checkout).resolve()
+    constants = "HAS_UPDATE_IN_STEPS" if (checkout / "src/Loom.Core/Records/BulkUpdates").exists() else ""
+    (folder / "replica.csproj").write_text(PROJECT.format(source=HERE, checkout=checkout, constants=constants))
     subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
     return folder / "bin/Release/net10.0/replica.dll"
 

@@ -14,7 +14,6 @@ if (app.Configuration.GetValue<int?>("Records") is not { } records)
 await app.StartAsync();
 IEnumerable<Account> all = Enumerable.Range(0, records).Select(id => Account.Open(id, records));
 Accounts accounts = app.Services.GetRequiredService<Accounts>();
-await Task.WhenAll(accounts.ByCustomer.BuildAsync(), accounts.ByBalance.BuildAsync());
 await accounts.LoadAsync(all, account => account.Id);
 await app.StopAsync();
 
@@ -23,11 +22,7 @@ internal sealed class Accounts : LoomMap<long, Account>
     public Accounts(ILoomStore store)
         : base(store, "accounts")
     {
-        ByCustomer = AddIndex("customer", account => account.Customer);
-        ByBalance = AddIndex("balance", account => account.Balance);
+        AddIndex("customer", account => account.Customer);
+        AddIndex("balance", account => account.Balance);
     }
-
-    public LoomIndex ByCustomer { get; }
-
-    public LoomIndex ByBalance { get; }
 }

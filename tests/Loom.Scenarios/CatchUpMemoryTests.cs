@@ -45,6 +45,32 @@ internal sealed partial class CatchUpMemoryTests
         await AssertHasAsync(small, steps: 45);
     }
 
+    /// <summary>The entries arrive faster than they are applied, and together they are larger than the heap (L9, P5).</summary>
+    [Test]
+    public async Task A_member_that_was_down_catches_up_from_a_log_that_is_larger_than_its_heap()
+    {
+        using ProcessCluster cluster = await Clusters.ThreeAsync();
+        MemberProcess small = cluster["south"];
+        await using LoomClient client = Probes.ClientOf(cluster["east"]);
+        await cluster.WaitUntilServingAsync();
+        await small.TerminateAsync();
+        PutOperation[] puts =
+        [
+            .. Enumerable
+                .Range(0, KeysInStep)
+                .Select(i => new PutOperation(Encoding.UTF8.GetBytes($"keys/{i}"), new byte[700])),
+        ];
+        for (int round = 0; round < 200; round++)
+        {
+            await client.TransactAsync(new([], [.. puts], []));
+        }
+
+        Start(cluster, small, SmallHeapMiB);
+
+        await AssertHasAsync(small, steps: 1);
+        Assert.That(small.Error, Does.Not.Contain("snapshot"));
+    }
+
     [Test]
     public async Task A_member_that_cannot_fit_catches_up_with_the_heap_that_it_names()
     {

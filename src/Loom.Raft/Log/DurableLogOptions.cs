@@ -32,9 +32,11 @@ internal sealed record DurableLogOptions
 
     /// <summary>
     /// The max bytes of entries that stay in memory while they are not applied yet. Beyond this size, flushed entries
-    /// leave memory even before they are applied.
+    /// leave memory even before they are applied. A member that catches up receives faster than it applies, and so fills
+    /// this room. In a small heap it must therefore be small.
     /// </summary>
-    public long UnappliedTailBytes { get; init; } = 96 * 1024 * 1024;
+    public long UnappliedTailBytes { get; init; } =
+        Math.Min(96 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32);
 
     /// <summary>
     /// The distance in bytes between the offsets in a segment file that the <see cref="SegmentIndex"/> remembers. A

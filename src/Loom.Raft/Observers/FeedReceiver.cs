@@ -19,7 +19,10 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     /// The maximum size of the entries that are held back while a snapshot is still arriving. Beyond it, the observer
     /// starts over.
     /// </summary>
-    private const long MostHeldBytes = 256 << 20;
+    private static readonly long MostHeldBytes = Math.Min(
+        256 << 20,
+        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8
+    );
 
     private readonly List<FeedBatch> held = [];
     private long heldBytes;
