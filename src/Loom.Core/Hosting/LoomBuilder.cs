@@ -96,8 +96,9 @@ public sealed partial class LoomBuilder
     /// </summary>
     /// <remarks>
     /// The settings are there once the store is open, which is after the host was built and before hosted services
-    /// start. What is read while the host is built comes from its other sources. A member that has no data yet, or
-    /// loads a large store, gets the settings later (<see cref="LoomConfigurationOptions.WaitForFirstLoad"/>). See
+    /// start. What is read while the host is built comes from its other sources. So the host listens only after a large
+    /// store has loaded, unless the source is <see cref="LoomConfigurationOptions.Optional"/>. A member that has no
+    /// data yet gets the settings later (<see cref="LoomConfigurationOptions.WaitForFirstLoad"/>). See
     /// <see cref="LoomConfigurationOptions"/> for what happens to values that cannot be read, and without a quorum.
     /// </remarks>
     /// <param name="configuration">The host's configuration, such as <c>builder.Configuration</c>.</param>

@@ -30,6 +30,7 @@ public sealed class LoomConfigurationOptions
     /// Whether a store that serves no reads yields an empty configuration in place of an error. The store is then asked
     /// once a second, and the configuration is filled when it responds. The default is false, so the load throws.
     /// </summary>
+    /// <remarks>It also lets a host start and listen while a large store loads. The keys then arrive as a change.</remarks>
     public bool Optional { get; set; }
 
     /// <summary>
@@ -37,8 +38,8 @@ public sealed class LoomConfigurationOptions
     /// Set it for hosts without a port whose members are all started at once. The default is false.
     /// </summary>
     /// <remarks>
-    /// A member that is new, loads a large store, or waits for its cluster to form, has no keys. By default the host
-    /// starts all the same: its port opens, the health check <c>loom-ready</c> is unhealthy, and the keys arrive later as a change.
+    /// A member that is new, or whose cluster has not formed yet, has no keys. By default the host starts all the same:
+    /// its port opens, the health check <c>loom-ready</c> is unhealthy, and the keys arrive later as a change.
     /// </remarks>
     public bool WaitForFirstLoad { get; set; }
 

@@ -17,6 +17,9 @@ internal sealed class StoreConfigurationSource(LoomConfigurationOptions options,
     /// <inheritdoc cref="LoomConfigurationOptions.WaitForFirstLoad"/>
     public bool WaitForFirstLoad => options.WaitForFirstLoad;
 
+    /// <inheritdoc cref="LoomConfigurationOptions.Optional"/>
+    public bool IsOptional => options.Optional;
+
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
         lock (gate)

@@ -10,22 +10,21 @@ namespace Loom.Store.Access;
 /// <remarks>
 /// <para>Before the host has started to open the replica, a call fails at once, because it may be what keeps the host
 /// from starting. After that, a call of <see cref="HostWork"/> waits until the opening ends. Any other call waits for
-/// the request timeout at most.</para>
+/// the request timeout at most, and does not wait if that would block its thread. Requests that are blocked, also
+/// behind the lock of a singleton that is being created, would starve the thread pool, and with it the liveness probe.</para>
 /// <para>The two kinds of callers have separate limits, so that many requests cannot make a hosted service fail.</para>
 /// </remarks>
 internal sealed class AwaitedReplica
 {
     public const int MaxWaitingCalls = 10_000;
 
-    /// <summary>More blocked threads would starve the thread pool, which must still answer the liveness probe.</summary>
-    public const int MaxBlockedRequests = 8;
-
     private const int MaxBlockedServices = 64;
 
     private readonly Lock gate = new();
     private readonly TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Callers requests = new(new(MaxWaitingCalls), new(MaxBlockedRequests));
+    private readonly Callers requests = new(new(MaxWaitingCalls), new(0));
     private readonly Callers services = new(new(MaxWaitingCalls), new(MaxBlockedServices));
+    private readonly AsyncLocal<StoreReplica?> underCheck = new();
     private volatile StoreReplica? replica;
     private volatile Opening? opening;
     private PasswordHashes? passwords;
@@ -36,10 +35,10 @@ internal sealed class AwaitedReplica
     public AwaitedReplica(StoreReplica open) => TryComplete(open);
 
     /// <summary>True once there is a replica. It stays true after the replica is closed.</summary>
-    public bool IsOpen => replica is not null;
+    public bool IsOpen => Visible is not null;
 
     /// <summary>The replica. Reading it blocks the thread while the replica opens.</summary>
-    public StoreReplica Replica => replica ?? Wait();
+    public StoreReplica Replica => Visible ?? Wait();
 
     /// <summary>The password hasher, whose queue all callers share.</summary>
     public PasswordHashes Passwords
@@ -58,7 +57,7 @@ internal sealed class AwaitedReplica
     public object Identity => (object?)opening ?? Replica;
 
     /// <summary>The current history of the replica, or the one with which it will open.</summary>
-    public StoreHistory History => replica?.Machine.History ?? opening?.History ?? StoreHistory.Endless;
+    public StoreHistory History => Visible?.Machine.History ?? opening?.History ?? StoreHistory.Endless;
 
     /// <summary>The revision of the replica before the first waiting call went on.</summary>
     public long FirstRevision { get; private set; }
@@ -69,6 +68,12 @@ internal sealed class AwaitedReplica
     /// <summary>Lets calls wait from now on. The replica must then be opened with <see cref="History"/>.</summary>
     public void Begin(OpenProgress progress, TimeSpan requestTimeout) =>
         opening = new Opening(progress, (int)Math.Min(requestTimeout.TotalMilliseconds, int.MaxValue), new());
+
+    /// <summary>
+    /// Opens the store for the rest of the calling async method alone, which checks the application's maps. Other calls
+    /// go on waiting, because a release that the check refuses must not have written anything.
+    /// </summary>
+    public void OpenForCheck(StoreReplica open) => underCheck.Value = open;
 
     /// <summary>Lets the waiting calls go on. Returns false if the opening was given up, so the caller must close the replica.</summary>
     public bool TryComplete(StoreReplica open)
@@ -114,6 +119,8 @@ internal sealed class AwaitedReplica
     /// <exception cref="LoomException">NotInitialized, if the caller may wait no longer. Or why it cannot open.</exception>
     public ValueTask WaitAsync(CancellationToken cancellationToken) =>
         IsOpen ? ValueTask.CompletedTask : new(WaitForEndAsync(cancellationToken));
+
+    private StoreReplica? Visible => replica ?? underCheck.Value;
 
     private int TimeoutMilliseconds => HostWork.IsCurrent ? Timeout.Infinite : opening?.TimeoutMilliseconds ?? 0;
 

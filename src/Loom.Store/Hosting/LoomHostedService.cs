@@ -21,6 +21,8 @@ namespace Loom.Store.Hosting;
 /// <para>The host cannot wait for a large store, because a liveness probe would end it at each start. Nor can it wait
 /// for another process to release the data directory, because in an overlapped restart the old process is stopped only
 /// after the new one has started.</para>
+/// <para>A host that requires configuration from the store does wait for the load. Its services would otherwise bind
+/// their options without those keys, and keep the wrong values for good.</para>
 /// </remarks>
 internal sealed class LoomHostedService(
     StoreStart start,
@@ -29,6 +31,8 @@ internal sealed class LoomHostedService(
     IHostApplicationLifetime? lifetime
 ) : IHostedLifecycleService, IAsyncDisposable
 {
+    private const string ConfigurationCategory = "Loom.Store.Configuration";
+
     private static readonly TimeSpan LockInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How long the start waits for an opening that is not known to be slow, such as a replay or a restore.</summary>
@@ -42,6 +46,7 @@ internal sealed class LoomHostedService(
 
     // The token source has no timer, so cancelling it is enough.
     private readonly CancellationTokenSource stop = new();
+    private readonly TaskCompletionSource directoryInUse = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task opening = Task.CompletedTask;
     private Task configuring = Task.CompletedTask;
     private Task? ending;
@@ -61,11 +66,9 @@ internal sealed class LoomHostedService(
         opening = OpenAsync(options, progress, stop.Token);
         using (cancellationToken.Register(Cancel))
         {
-            // With WaitForFirstLoad this wait has no limit of its own. The host's startup timeout ends it.
-            Task enough = configurations.Any(source => source.WaitForFirstLoad)
-                ? opening
-                : Task.WhenAny(opening, progress.FoundSlow).WaitAsync(MaxStartDelay, CancellationToken.None);
-            await enough.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await WaitForOpeningAsync(options, progress)
+                .WaitAsync(cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (opening.IsCompleted)
@@ -116,28 +119,58 @@ internal sealed class LoomHostedService(
         stop.Cancel();
     }
 
+    /// <summary>Completes when the other services may start. Without a limit here, the host's startup timeout is one.</summary>
+    private async Task WaitForOpeningAsync(LoomOptions options, OpenProgress progress)
+    {
+        if (configurations.Any(source => source.WaitForFirstLoad))
+        {
+            await opening.ConfigureAwait(false);
+            return;
+        }
+
+        Task brief = Task.WhenAny(opening, progress.FoundSlow, directoryInUse.Task).WaitAsync(MaxStartDelay);
+        await brief.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (opening.IsCompleted || directoryInUse.Task.IsCompleted || configurations.All(source => source.IsOptional))
+        {
+            return;
+        }
+
+        Log(options, ConfigurationCategory)
+            .LogWarning(
+                StoreEvents.ConfigurationAwaited,
+                "The application starts and listens only when the store is open, because its configuration is there. To listen meanwhile, set LoomConfigurationOptions.Optional, and read those settings with IOptionsMonitor"
+            );
+        await Task.WhenAny(opening, directoryInUse.Task).ConfigureAwait(false);
+    }
+
     private async Task OpenAsync(LoomOptions options, OpenProgress progress, CancellationToken cancellationToken)
     {
-        StoreReplica replica;
+        ConfigurationStart configuration = new(start, Log(options, ConfigurationCategory));
+        List<StoreConfigurationSource> later;
+        StoreReplica? replica = null;
         try
         {
             replica = await OpenWhenFreeAsync(options, progress, cancellationToken).ConfigureAwait(false);
+            progress.Begin(static () => "The host checks its maps and loads its configuration");
+            start.Replica.OpenForCheck(replica);
+            await start.RunChecksAsync(cancellationToken).ConfigureAwait(false);
+            later = await configuration.BeginAsync(configurations).ConfigureAwait(false);
+            if (!start.Replica.TryComplete(replica))
+            {
+                throw new OperationCanceledException(cancellationToken);
+            }
         }
         catch (Exception exception)
         {
             start.Replica.Fail(exception);
+            await (replica?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
             throw;
         }
 
-        start.Store.Awaited = "The store is open, and the host checks its maps and loads its configuration.";
-        if (!start.Replica.TryComplete(replica))
-        {
-            await replica.DisposeAsync().ConfigureAwait(false);
-            throw new OperationCanceledException(cancellationToken);
-        }
-
-        await start.RunChecksAsync(cancellationToken).ConfigureAwait(false);
-        await ConfigureAsync(options, cancellationToken).ConfigureAwait(false);
+        StoreConfigurationSource[] first = [.. later.Where(source => source.WaitForFirstLoad)];
+        await configuration.EndAsync(first, cancellationToken).ConfigureAwait(false);
+        configuring = configuration.EndAsync([.. later.Except(first)], cancellationToken);
+        start.SetOpened();
     }
 
     /// <summary>Opens the replica, and tries again while another process holds the data directory.</summary>
@@ -170,7 +203,7 @@ internal sealed class LoomHostedService(
         }
     }
 
-    private static void NoteDirectoryInUse(LoomOptions options, OpenProgress progress)
+    private void NoteDirectoryInUse(LoomOptions options, OpenProgress progress)
     {
         progress.Begin(() => $"Another process holds the data directory {options.DataDirectory}");
         Log(options)
@@ -180,7 +213,7 @@ internal sealed class LoomHostedService(
                 options.DataDirectory,
                 OptionText.Duration(options.DirectoryLockTimeout)
             );
-        progress.NoteSlow();
+        directoryInUse.SetResult();
     }
 
     private async Task StopHostOnFailureAsync(Task slow, LoomOptions options)
@@ -201,20 +234,5 @@ internal sealed class LoomHostedService(
                 );
             lifetime?.StopApplication();
         }
-    }
-
-    private async Task ConfigureAsync(LoomOptions options, CancellationToken cancellationToken)
-    {
-        ConfigurationStart configuration = new(start, Log(options, "Loom.Store.Configuration"));
-        List<StoreConfigurationSource> later = await configuration.BeginAsync(configurations).ConfigureAwait(false);
-        if (later.Count == 0)
-        {
-            start.Store.Awaited = null;
-        }
-
-        StoreConfigurationSource[] first = [.. later.Where(source => source.WaitForFirstLoad)];
-        await configuration.EndAsync(first, cancellationToken).ConfigureAwait(false);
-        configuring = configuration.EndAsync([.. later.Except(first)], cancellationToken);
-        start.SetOpened();
     }
 }

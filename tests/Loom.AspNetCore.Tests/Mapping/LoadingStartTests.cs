@@ -105,10 +105,33 @@ internal sealed class LoadingStartTests
         Assert.That(member.Store.Get("seed"u8.ToArray()), Is.Not.Null);
     }
 
+    /// <summary>The optional source follows the advice of the warning that the required one logs.</summary>
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_host_waits_for_the_load_only_if_it_requires_its_configuration([Values] bool isOptional)
+    {
+        await using WebMember member = new();
+        using HeldLoad load = await PrepareAsync(member, loom =>
+            loom.AddConfiguration(member.Builder.Configuration, "config/", source => source.Optional = isOptional)
+        );
+        Task starting = member.App.StartAsync();
+        await Wait.UntilAsync(() => starting.IsCompleted || !load.Warnings.IsEmpty);
+        Assert.That(starting.IsCompleted, Is.EqualTo(isOptional));
+
+        load.Release();
+        await starting.WaitAsync(WebMember.Timeout);
+        if (isOptional)
+        {
+            await member.Store.ReadBarrierAsync();
+        }
+
+        Assert.That(member.App.Configuration["vat"], Is.EqualTo("19"));
+    }
+
     private static LoomOptions OptionsOf(WebMember member) =>
         new() { DataDirectory = Path.Combine(member.Folder, "data") };
 
-    private static async Task<HeldLoad> PrepareAsync(WebMember member)
+    private static async Task<HeldLoad> PrepareAsync(WebMember member, Action<LoomBuilder>? more = null)
     {
         await using (LoomStore store = await LoomStore.OpenAsync(OptionsOf(member)))
         {
@@ -119,11 +142,17 @@ internal sealed class LoadingStartTests
                     .Chunk(KeysInWrite)
                     .Select(puts => store.TransactAsync(new([], puts, [])))
             );
+            if (more is not null)
+            {
+                await store.PutAsync("config/vat"u8.ToArray(), "19"u8.ToArray());
+            }
         }
 
         HeldLoad load = new();
         member.Builder.Logging.AddProvider(load).AddFilter("Loom.Store", LogLevel.Information);
-        member.AddLoom().AddClientEndpoint();
+        LoomBuilder loom = member.AddLoom();
+        loom.AddClientEndpoint();
+        more?.Invoke(loom);
         return load;
     }
 

@@ -81,19 +81,22 @@ internal sealed class HostStartTests
     }
 
     [Test]
-    [Category(Tier.Full)]
-    public async Task A_class_that_does_not_fit_ends_a_host_with_an_error_also_if_its_store_opens_late()
+    public async Task A_class_that_does_not_fit_ends_a_host_before_it_writes_also_if_its_store_opens_late()
     {
         await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
         await old.Map<int, Order>("m").PutAsync(1, new(1));
         using IHost host = Build(_ => { }, loom => loom.AddMap<int, RenamedOrder>("m"));
         await host.StartAsync();
+        Task put = host.Services.GetRequiredService<ILoomStore>().PutAsync("seed", "1");
 
         await old.DisposeAsync();
         await Assert.ThatAsync(
             () => host.WaitForShutdownAsync().WaitAsync(Wait.Timeout),
             ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch)
         );
+        await Assert.ThatAsync(() => put, ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch));
+        await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
+        Assert.That(await again.ExistsAsync("seed"), Is.False);
     }
 
     /// <summary>Locks and transactions remember the history and the identity that they found when they began.</summary>

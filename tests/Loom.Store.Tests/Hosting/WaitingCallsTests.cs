@@ -86,19 +86,14 @@ internal sealed class WaitingCallsTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Requests_block_only_a_few_threads_and_take_none_from_a_service()
+    public async Task A_synchronous_call_blocks_a_service_and_fails_a_request_at_once()
     {
-        Begin(Wait.Timeout);
-        Task[] gets =
-        [
-            .. Enumerable.Range(0, AwaitedReplica.MaxBlockedRequests + 1).Select(_ => Get(isService: false)),
-        ];
-        Task refused = await Task.WhenAny(gets);
-        await Assert.ThatAsync(() => refused, ErrorCode.IsThrown(LoomErrorCode.NotInitialized));
+        Begin(TimeSpan.FromHours(1));
         Task ofService = Get(isService: true);
+        await Assert.ThatAsync(() => Get(isService: false), ErrorCode.IsThrown(LoomErrorCode.NotInitialized));
 
         Open();
-        await Task.WhenAll([.. gets.Where(get => get != refused), ofService]);
+        await ofService;
 
         Task Get(bool isService) => RunAsync(isService, () => start.Store.Get(Key));
     }
