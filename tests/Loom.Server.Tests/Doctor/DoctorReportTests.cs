@@ -91,7 +91,7 @@ internal sealed class DoctorReportTests
     public void The_page_of_findings_is_the_table_of_checks()
     {
         StringBuilder page = new(
-            "# What does a finding of the doctor mean?\n\nEach finding of [`loom doctor`](doctor.md) has a code that never changes. `loom explain CODE` shows the same text. Made from `Checks` in `Loom.AspNetCore/Doctor`.\n"
+            "# Findings of the doctor\n\nEach finding of [`loom doctor`](doctor.md) has a code that never changes. `loom explain CODE` shows the same text. Made from `Checks` in `Loom.AspNetCore/Doctor`.\n"
         );
         foreach (Check check in Checks.All)
         {
