@@ -132,6 +132,36 @@ internal sealed partial class CatchUpMemoryTests
         Assert.That(await CountAsync(reader), Is.EqualTo(110 * KeysInStep));
     }
 
+    /// <summary>The heap grows in small steps, so one of them holds the state, but not the buffers of its load.</summary>
+    [Test]
+    public async Task An_observer_loads_the_state_in_the_smallest_heap_that_it_does_not_refuse()
+    {
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await using LoomClient client = Probes.ClientOf(cluster.Members);
+        await PutAsync(client, steps: 600, keyBytes: 20);
+
+        for (int heapMiB = 80; ; heapMiB += 4)
+        {
+            using WatchedProcess observer = Observe(cluster, $"http://127.0.0.1:{FreePorts.Take()}", heapMiB);
+            string said = await Wait.UntilAsync(
+                () => Task.FromResult(string.Join('\n', observer.Lines)),
+                text =>
+                    text.Contains(Refusal)
+                    || text.Contains("ready:")
+                    || text.Contains("OutOfMemory")
+                    || !observer.IsRunning
+            );
+            if (!said.Contains(Refusal))
+            {
+                Assert.That(heapMiB, Is.GreaterThan(80), "The first heap must be too small.");
+                Assert.That(said, Does.Contain("ready:").And.Not.Contain("OutOfMemory"), $"in {heapMiB} MiB");
+                return;
+            }
+
+            Assert.That(said, Does.Not.Contain("OutOfMemory"), $"in {heapMiB} MiB");
+        }
+    }
+
     private static int HeapNamedBy(WatchedProcess replica) =>
         int.Parse(NamedHeap().Match(replica.Error).Groups[1].Value, CultureInfo.InvariantCulture);
 
@@ -170,15 +200,15 @@ internal sealed partial class CatchUpMemoryTests
         cluster.Start(member);
     }
 
-    private static async Task PutAsync(LoomClient client, int steps, int first = 0)
+    private static async Task PutAsync(LoomClient client, int steps, int first = 0, int keyBytes = KeyBytes)
     {
         for (int step = first; step < first + steps; step++)
         {
             await client.TransactAsync(new([], [.. Enumerable.Range(0, KeysInStep).Select(i => PutOf(step, i))], []));
         }
 
-        static PutOperation PutOf(int step, int number) =>
-            new(Encoding.UTF8.GetBytes($"keys/{step:d3}/{number}".PadRight(KeyBytes, '.')), new byte[1]);
+        PutOperation PutOf(int step, int number) =>
+            new(Encoding.UTF8.GetBytes($"keys/{step:d3}/{number}".PadRight(keyBytes, '.')), new byte[1]);
     }
 
     /// <summary>An erase renews the logs of the running members, so that only a snapshot helps the third.</summary>

@@ -266,6 +266,11 @@ internal sealed class ObserverHost : RaftHost
             _ = Context.TryClose("wrong state", machine.Condemn);
         }
 
+        if (failure.GetBaseException() is OutOfMemoryException)
+        {
+            failure = new RaftException(RaftErrorCode.Failed, OutOfMemory.Advice, inner: failure);
+        }
+
         Context.Log.LogCritical(
             RaftEvents.ObserverFailed,
             failure,

@@ -24,6 +24,9 @@ internal sealed class SnapshotRoom(bool isObserver, long cacheBytes, ILogger log
     /// <summary>Tables that grow while the chunks arrive leave garbage, and the old state goes on serving.</summary>
     private const double BesideMargin = 1.5;
 
+    /// <summary>The buffers in which a load reads, passes on and sorts its records. They decide in a small heap.</summary>
+    private const long LoadBufferBytes = 16 << 20;
+
     /// <summary>How often the heap is collected while a reader still holds the old state.</summary>
     private const int MaxCollections = 10;
 
@@ -51,7 +54,7 @@ internal sealed class SnapshotRoom(bool isObserver, long cacheBytes, ILogger log
         long skipped = skipsHistory ? memory.SkippableBytes : 0;
         long needed = memory.Bytes - skipped;
         long other = Math.Max(0, Heap - HistoryRoom.BytesOf(present) - present.LeaseBytes - cacheBytes);
-        if (needed + cacheBytes + other > HeapRoom.UsableBytes)
+        if (needed + LoadBufferBytes + cacheBytes + other > HeapRoom.UsableBytes)
         {
             throw TooLarge(needed, memory.HistoryBytes - skipped, other);
         }
@@ -90,7 +93,7 @@ internal sealed class SnapshotRoom(bool isObserver, long cacheBytes, ILogger log
     private StateTooLargeException TooLarge(long bytes, long historyBytes, long otherBytes)
     {
         // With less, the replica could load the state, but would refuse puts or cut the history of all (rule S10).
-        long advised = (long)(bytes / HistoryRoom.LargestShareOfMemory) + cacheBytes + otherBytes;
+        long advised = (long)(bytes / HistoryRoom.LargestShareOfMemory) + LoadBufferBytes + cacheBytes + otherBytes;
         string shrink =
             historyBytes > bytes / 10
                 ? $"Or drop the history, which is {OptionText.Size(historyBytes)} of that state: loom compact --all."
