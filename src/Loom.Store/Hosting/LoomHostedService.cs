@@ -163,7 +163,11 @@ internal sealed class LoomHostedService(
         catch (Exception exception)
         {
             start.Replica.Fail(exception);
-            await (replica?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+            if (replica is not null)
+            {
+                await replica.DisposeAsync().ConfigureAwait(false);
+            }
+
             throw;
         }
 
