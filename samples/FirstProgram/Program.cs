@@ -18,7 +18,7 @@ await store.CommitAsync(async t =>
 });
 
 // A query is LINQ, and runs in the store.
-var fruits = stock.Where(item => item.Shelf == "fruit").OrderBy(item => item.Count);
+LoomQuery<string, Item> fruits = stock.Where(item => item.Shelf == "fruit").OrderBy(item => item.Count);
 await foreach (LoomRecord<string, Item> fruit in fruits.WithKeys())
 {
     Console.WriteLine($"{fruit.Value.Count} {fruit.Key}s are left");
