@@ -24,6 +24,17 @@ internal sealed class ForkedWork
 
     public bool IsDone => !thread.IsAlive;
 
+    /// <summary>Runs work that takes long or blocks on a thread of its own, for a caller that awaits its result.</summary>
+    /// <param name="work">The work.</param>
+    /// <param name="cancellationToken">Keeps the work from starting. It does not stop work that has started.</param>
+    public static Task<T> RunAsync<T>(Func<T> work, CancellationToken cancellationToken) =>
+        Task.Factory.StartNew(
+            work,
+            cancellationToken,
+            TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
+            TaskScheduler.Default
+        );
+
     /// <summary>Calls an action for each item, on all cores, and returns when none runs any more.</summary>
     /// <remarks>If calls throw, this throws the exception of one of them.</remarks>
     public static void ForEach<T>(IReadOnlyList<T> items, Action<T> action)

@@ -71,7 +71,7 @@ public sealed class RaftNode : IRaftNode
         CancellationToken cancellationToken = default
     ) =>
         // Loading a large state takes minutes, and the thread pool must serve the application meanwhile.
-        Task.Factory.StartNew(
+        ForkedWork.RunAsync(
             () =>
             {
                 WarnOutsideLinux(settings.Log);
@@ -93,9 +93,7 @@ public sealed class RaftNode : IRaftNode
                     throw RaftException.CannotOpen(DirectoryTrouble.Describe(settings.Options.DataDirectory, e), e);
                 }
             },
-            cancellationToken,
-            TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
-            TaskScheduler.Default
+            cancellationToken
         );
 
     internal static HostSettings SettingsFor(RaftNodeOptions options, ulong seed)

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using System.Collections.Concurrent;
 using System.Text;
 using Loom.Raft.Observers;
+using Loom.Raft.Rpc;
 
 namespace Loom.Raft.Host;
 
@@ -13,11 +13,6 @@ namespace Loom.Raft.Host;
 /// </remarks>
 internal sealed class AppliedBarrier
 {
-    /// <summary>How long a member holds a request before it responds that a replica is still behind.</summary>
-    public static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(500);
-
-    public static readonly TimeSpan RpcTimeout = TimeSpan.FromSeconds(3);
-
     private const string Topic = "loom.applied";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
@@ -26,13 +21,14 @@ internal sealed class AppliedBarrier
     private readonly Lock gate = new();
     private readonly ApplyProgress own = new();
 
-    // The members that have failed to respond, each with the newest request to it, for which nothing waits.
-    private readonly ConcurrentDictionary<MemberId, Task<MemberResponse>> silent = new();
+    // The members that have failed to respond, each with the newest request to it, for which nothing waits. Only
+    // FindLaggardAsync uses it.
+    private readonly SortedDictionary<MemberId, Task<MemberResponse>> silent = [];
 
     public AppliedBarrier(ReplicaHost host)
     {
         this.host = host;
-        _ = host.Rpc.Handle(Topic, RespondAsync);
+        _ = host.Rpc.Handle(Topic, (request, token) => new(RespondAsync(request, token)));
     }
 
     /// <summary>Waits briefly for all healthy replicas to apply an index. Only one call runs at a time.</summary>
@@ -40,71 +36,57 @@ internal sealed class AppliedBarrier
     public async Task<string?> FindLaggardAsync(long index)
     {
         Configuration members = host.Board.Listed;
-        foreach (MemberId removed in silent.Keys.Where(id => members.Find(id) is null))
+        await AskSilentAgainAsync(members).ConfigureAwait(false);
+        MemberId[] asked = [.. members.Members.Select(member => member.Id).Where(id => !silent.ContainsKey(id))];
+        Task<MemberResponse>[] calls = [.. asked.Select(id => CallAsync(id, index))];
+        MemberResponse[] responses = await Task.WhenAll(calls).ConfigureAwait(false);
+        string? laggard = null;
+        for (int i = 0; i < asked.Length; i++)
         {
-            _ = silent.TryRemove(removed, out _);
+            if (responses[i].Problem is not null)
+            {
+                silent[asked[i]] = calls[i];
+            }
+            else if (!responses[i].Bytes.IsEmpty)
+            {
+                laggard ??= Encoding.UTF8.GetString(responses[i].Bytes.Span);
+            }
         }
 
-        string?[] laggards = await Task.WhenAll(members.Members.Select(member => AskAsync(member.Id, index)))
-            .ConfigureAwait(false);
-        return host.Context.IsStopping ? null : Array.Find(laggards, name => name is not null);
-    }
-
-    private async Task<string?> AskAsync(MemberId member, long index)
-    {
-        if (await IsSilentAsync(member).ConfigureAwait(false))
-        {
-            return null;
-        }
-
-        Task<MemberResponse> call = CallAsync(member, index);
-        MemberResponse response = await call.ConfigureAwait(false);
-        if (response.Problem is not null)
-        {
-            silent[member] = call;
-        }
-
-        return response.Bytes.IsEmpty ? null : Encoding.UTF8.GetString(response.Bytes.Span);
+        return host.Context.IsStopping ? null : laggard;
     }
 
     /// <summary>
-    /// Returns whether a member has not responded since it last failed to. Such a member is asked in the background,
-    /// because it would otherwise cost each round the whole timeout.
+    /// Forgets the silent members that have responded or left, and asks the others again. That happens in the background,
+    /// because such a member would otherwise cost each round the whole timeout.
     /// </summary>
-    private async ValueTask<bool> IsSilentAsync(MemberId member)
+    private async Task AskSilentAgainAsync(Configuration members)
     {
-        if (!silent.TryGetValue(member, out Task<MemberResponse>? call))
+        foreach ((MemberId member, Task<MemberResponse> call) in silent.Where(pair => pair.Value.IsCompleted).ToArray())
         {
-            return false;
+            MemberResponse response = await call.ConfigureAwait(false);
+            if (response.Problem is null || members.Find(member) is null)
+            {
+                _ = silent.Remove(member);
+            }
+            else
+            {
+                silent[member] = CallAsync(member, index: 0);
+            }
         }
-
-        if (!call.IsCompleted)
-        {
-            return true;
-        }
-
-        MemberResponse response = await call.ConfigureAwait(false);
-        if (response.Problem is not null)
-        {
-            silent[member] = CallAsync(member, index: 0);
-            return true;
-        }
-
-        _ = silent.TryRemove(member, out _);
-        return false;
     }
 
     private Task<MemberResponse> CallAsync(MemberId member, long index)
     {
         byte[] request = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(request, index);
-        return host.Rpc.CallAsync(member, Topic, request, RpcTimeout);
+        return host.Rpc.CallAsync(member, Topic, request, BulkGate.RpcTimeout);
     }
 
-    private async ValueTask<byte[]> RespondAsync(ReadOnlyMemory<byte> request, CancellationToken token)
+    private async Task<byte[]> RespondAsync(ReadOnlyMemory<byte> request, CancellationToken token)
     {
         long index = BinaryPrimitives.ReadInt64LittleEndian(request.Span);
-        long until = host.Now + (MaxWait.Ticks * TimeSpan.NanosecondsPerTick);
+        long until = host.Now + (BulkGate.MaxWait.Ticks * TimeSpan.NanosecondsPerTick);
         while (true)
         {
             // This comes first, because it also asks the observers to report.

@@ -1,6 +1,6 @@
 using System.Threading.Channels;
-using Loom.Raft.Host;
 using Loom.Raft.Observers;
+using Loom.Raft.Rpc;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;

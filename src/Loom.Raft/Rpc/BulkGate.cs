@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
+using Loom.Platform;
 using Loom.Raft.Diagnostics;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Raft.Host;
+namespace Loom.Raft.Rpc;
 
 /// <summary>Tells the bulk work that runs through this member for how long it may go on (rule P10).</summary>
 /// <remarks>
@@ -10,7 +11,8 @@ namespace Loom.Raft.Host;
 /// With each slice a <i>round</i> starts, which waits until all healthy replicas have applied what this member has. The
 /// next slice is given when that round has ended. Replicas that keep up end it within the slice, and so cost no time.
 /// </remarks>
-/// <param name="findLaggard">Does what <see cref="AppliedBarrier.FindLaggardAsync"/> does.</param>
+/// <param name="findLaggard">Waits briefly for all healthy replicas to apply an index. It returns the name of one that
+/// has not, or null.</param>
 /// <param name="applied">Returns the index of the last entry that this member has applied.</param>
 /// <param name="now">The monotonic clock, in nanoseconds.</param>
 /// <param name="log">Is told when a round is given up.</param>
@@ -28,6 +30,11 @@ internal sealed class BulkGate(Func<long, Task<string?>> findLaggard, Func<long>
     /// </summary>
     public static readonly TimeSpan MaxRound = TimeSpan.FromMinutes(2);
 
+    /// <summary>How long a member holds a request before it responds that a replica is still behind.</summary>
+    public static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(500);
+
+    public static readonly TimeSpan RpcTimeout = TimeSpan.FromSeconds(3);
+
     private const string Topic = "loom.pace";
 
     private readonly Lock gate = new();
@@ -38,13 +45,8 @@ internal sealed class BulkGate(Func<long, Task<string?>> findLaggard, Func<long>
     public static async ValueTask<TimeSpan> AskSourceAsync(MemberRpc rpc, MemberId source, CancellationToken token)
     {
         // An observer's call blocks its thread, which must not be the caller's or one of the pool.
-        MemberResponse response = await Task
-            .Factory.StartNew(
-                () => rpc.CallAsync(source, Topic, default, AppliedBarrier.RpcTimeout, token),
-                token,
-                TaskCreationOptions.LongRunning,
-                TaskScheduler.Default
-            )
+        MemberResponse response = await ForkedWork
+            .RunAsync(() => rpc.CallAsync(source, Topic, default, RpcTimeout, token), token)
             .Unwrap()
             .WaitAsync(token)
             .ConfigureAwait(false);
@@ -76,7 +78,7 @@ internal sealed class BulkGate(Func<long, Task<string?>> findLaggard, Func<long>
             return allowed;
         }
 
-        await running.WaitAsync(AppliedBarrier.MaxWait, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running.WaitAsync(MaxWait, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         token.ThrowIfCancellationRequested();
         return TryOpen(out _);
     }
