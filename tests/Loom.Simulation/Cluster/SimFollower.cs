@@ -20,6 +20,12 @@ internal sealed class SimFollower(LoomStateMachine machine, WatchChecker checker
     private Watcher? watcher;
     private bool isReady;
 
+    /// <summary>
+    /// Whether the watch has begun on records that may be damaged. It may tell of a lost value later, when that state has
+    /// left the memory.
+    /// </summary>
+    private bool mayMeetDamage;
+
     public void Ready(Watcher ready) => isReady = true;
 
     public long TryHold(PublishedRevision revision) => 0;
@@ -67,6 +73,7 @@ internal sealed class SimFollower(LoomStateMachine machine, WatchChecker checker
                 this
             );
             isReady = false;
+            mayMeetDamage = machine.Records is SimRecords;
             machine.Watches.Add(watcher);
         }
 
@@ -79,7 +86,7 @@ internal sealed class SimFollower(LoomStateMachine machine, WatchChecker checker
                 // Nothing is compacted here: it ends with a state that was found to be wrong, with the process, or at a lost value.
                 watcher =
                     end.Code is LoomErrorCode.WatchLost or LoomErrorCode.Stopped
-                    || (end.Code == LoomErrorCode.Corruption && machine.Records is SimRecords)
+                    || (end.Code == LoomErrorCode.Corruption && mayMeetDamage)
                         ? null
                         : throw new SimulationFailure("watch", $"watch {number} of n{member} ended: {end.Message}");
             }

@@ -30,6 +30,7 @@ internal sealed class UnloadedStateTests
         await cluster[0].PutAsync(RawIndexes.Tagged(new MapKeys("articles").Record("1"u8), tags: 3));
         LeaseId lease = (await cluster[0].Leases.GrantAsync(TimeSpan.FromHours(1))).Id;
         Revision first = await CountAsync(cluster[2]);
+        RangeQuery entries = RawIndexes.EntriesOf("articles", cluster[2].IndexesOf("articles")[0].Id);
         await cluster.StopAsync(2);
         await CutLogsAsync(cluster);
 
@@ -72,7 +73,7 @@ internal sealed class UnloadedStateTests
 
         Assert.That((await read)!.ModRevision, Is.EqualTo(last));
         Assert.That((await leaseState).Exists, Is.True);
-        Assert.That(small.Range(RawIndexes.EntriesOf("articles", "tag")).KeyValues, Has.Count.EqualTo(3));
+        Assert.That(small.Range(entries).KeyValues, Has.Count.EqualTo(3));
         Assert.That(await nextBatch.WaitAsync(Wait.Timeout), Is.True);
         await AssertNoGapAsync(watch, first, last);
     }
@@ -87,13 +88,18 @@ internal sealed class UnloadedStateTests
     /// <summary>Writes until the log of neither running member reaches back to the stopped one.</summary>
     private static async Task CutLogsAsync(InProcessCluster<LoomStore> cluster)
     {
-        const int FillerBytes = 1 << 20;
-        await ObserverCalls.RetryAsync(() => cluster[0].PutAsync("filler"u8.ToArray(), new byte[FillerBytes]));
+        // The log's size counts whole files of 16 MiB, so the filler must reach into a second one.
+        const int FillerMiB = 20;
+        for (int i = 0; i < FillerMiB; i++)
+        {
+            await ObserverCalls.RetryAsync(() => cluster[0].PutAsync("filler"u8.ToArray(), new byte[1 << 20]));
+        }
+
         await cluster[1].ReadBarrierAsync();
         await Wait.UntilAsync(async () =>
         {
             await CountAsync(cluster[0]);
-            return cluster.Running.All(member => member.Status.Raft.LogBytes < FillerBytes);
+            return cluster.Running.All(member => member.Status.Raft.LogBytes < FillerMiB << 20);
         });
     }
 
