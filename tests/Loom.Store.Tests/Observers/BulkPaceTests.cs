@@ -59,7 +59,7 @@ internal sealed class BulkPaceTests
         LoomMap<int, Item> loaded = store.Map<int, Item>($"{origin}-loaded");
         LoomMap<int, Item> updated = await FillAsync(store, $"{origin}-updated", Records);
         LoomMap<int, Item> deleted = await FillAsync(store, $"{origin}-deleted", Records);
-        LoomMap<int, Item> indexed = await FillAsync(store, $"{origin}-indexed", Records);
+        _ = await FillAsync(store, $"{origin}-indexed", Records);
         _ = await FillAsync(store, $"{origin}-cleared", Records);
         await using SlowObserver slow = new(Member.Status.Configuration.Find(cluster[2].Id)!, Member);
         await UntilHeldAsync();
@@ -70,11 +70,11 @@ internal sealed class BulkPaceTests
             updated.UpdateInStepsAsync(item => item with { Count = 1 }),
             deleted.Where(item => item.Count == 0).DeleteInStepsAsync(),
             store.DeleteInStepsAsync(KeyRange.Prefix($"{origin}-cleared/")),
-            indexed.AddIndex("count", item => item.Count).RebuildAsync(),
+            BuildIndexAsync(store, $"{origin}-indexed"),
         ];
         LoomMap<int, Item> small = await FillAsync(store, $"{origin}-small", 10);
         await small.UpdateInStepsAsync(item => item with { Count = 1 });
-        await small.AddIndex("count", item => item.Count).RebuildAsync();
+        await BuildIndexAsync(store, $"{origin}-small");
         await small.Where(item => item.Count == 1).DeleteInStepsAsync();
         await Wait.UntilAsync(async () => await loaded.CountAsync() > 0);
         await UntilHeldAsync();
@@ -125,6 +125,10 @@ internal sealed class BulkPaceTests
             await cluster.StartAllAsync(follower);
         }
     }
+
+    /// <summary>It takes a new object for the map, because one that has written can get no further index.</summary>
+    private static Task BuildIndexAsync(ILoomStore store, string map) =>
+        store.Map<int, Item>(map).AddIndex("count", item => item.Count).RebuildAsync();
 
     private static IEnumerable<Item> Items(int count) => Enumerable.Range(0, count).Select(id => new Item(id, 0));
 
