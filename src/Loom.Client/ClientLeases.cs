@@ -1,6 +1,7 @@
 using Loom.Client.Calls;
 using Loom.Client.Protos;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client;

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Text.Json;
 using Loom.Core.Diagnostics;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Apply;

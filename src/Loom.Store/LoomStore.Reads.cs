@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Loom.Core.Model;
+using Loom.Core.Transactions;
 using Loom.Store.Access;
 using Loom.Store.Model;
 using Loom.Store.Reads;

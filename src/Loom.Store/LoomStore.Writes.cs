@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Loom.Core.Model;
+using Loom.Core.Transactions;
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;

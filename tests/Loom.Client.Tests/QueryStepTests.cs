@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Protos;
-using Loom.Client.Tests.Support;
 using Loom.Core.Commands;
 using Loom.Core.Model;
 using Loom.TestNodes;

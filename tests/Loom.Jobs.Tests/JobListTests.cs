@@ -94,7 +94,7 @@ internal sealed class JobListTests
 
         long keysRead = 0;
         JobReads reads = new(CountAsync, queue.Jobs.Keys);
-        JobKeys.Family[] folders = queue.Jobs.Keys.FoldersOf(JobState.Waiting);
+        JobKeys.Folder[] folders = queue.Jobs.Keys.FoldersOf(JobState.Waiting);
         List<string> listed = [];
         for (ListPosition after = ListPosition.Top; listed.Count < 400; keysRead = 0)
         {

@@ -135,7 +135,7 @@ internal sealed class JobPauseTests
         {
             charges++;
             server.Pause(); // like a breakpoint after the call of the bank
-            await server.WaitWhilePausedAsync();
+            await server.WaitWhilePausedAsync(CancellationToken.None);
         }
         // end
 

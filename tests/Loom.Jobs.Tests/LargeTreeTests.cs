@@ -17,7 +17,7 @@ internal sealed class LargeTreeTests
         string data = $"{JobKeys.Root}mail/data/1-2/";
         foreach (int[] part in Enumerable.Range(0, 220_000).Chunk(5000))
         {
-            JobKeys.Family steps = new(data + "children/3/steps/");
+            JobKeys.Folder steps = new(data + "children/3/steps/");
             await store.TransactAsync(new Transaction([], [.. part.Select(i => steps.Put($"{i}"))], []));
         }
 

@@ -79,7 +79,7 @@ internal sealed class RememberedIdTests
             job.RunWorkflowAsync(async flow =>
             {
                 Approval approval = await flow.WaitForSignalAsync<Approval>(FromDays(1));
-                await flow.StepAsync("note", _ => Task.Run(() => received.Add(approval.By)));
+                await flow.StepAsync("note", ct => Task.Run(() => received.Add(approval.By), ct));
             });
         async Task SendAsync(int number)
         {

@@ -30,7 +30,9 @@ public sealed class LeavingVoterTests
         Func<Task<bool>>[] lists =
         [
             () => Task.FromResult(observer.Cluster.Members.Any(one => one is { Name: "a1", Role: MemberRole.Voter })),
-            .. staying.SelectMany(member => ListsOf(member, isRemoved: !command.StartsWith("demote"))),
+            .. staying.SelectMany(member =>
+                ListsOf(member, isRemoved: !command.StartsWith("demote", StringComparison.Ordinal))
+            ),
         ];
 
         Task<CommandRun> change = ChangeAsync(cluster, command);
@@ -161,7 +163,7 @@ public sealed class LeavingVoterTests
         return cluster;
     }
 
-    private static Task UntilLeavingAsync(ProcessCluster cluster) =>
+    private static Task<CommandRun> UntilLeavingAsync(ProcessCluster cluster) =>
         Wait.UntilAsync(() => RunAsync(cluster["b1"], "member", "list"), list => list.Error.Contains("a1 is leaving"));
 
     private static string SyncWithoutA1(ProcessCluster cluster) =>

@@ -65,7 +65,7 @@ public sealed class InitializerAnalyzer : DiagnosticAnalyzer
             foreach (Initializer unseen in initializers.Of(type).Where(one => !one.IsHarmless))
             {
                 string advice = Advice.For(type, unseen, initializers);
-                string lacking = unseen.IsStored ? "a record that lacks this member" : "any object that it reads";
+                string lacking = unseen.IsStored ? "a record that lacks this property" : "any object that it reads";
 
                 // A base class may have several derived ones, and one attribute fixes them all.
                 if (reported.Add((unseen.Location, advice)))

@@ -6,6 +6,7 @@ using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Wire = Loom.Client.Protos.Etcd;

@@ -70,7 +70,7 @@ internal static class DashboardJobList
     {
         JobQueue queue = DashboardJobs.Queue(call, DashboardJobs.Bounded(call, MostRead));
         JobFilter filter = FilterOf(call);
-        JobKeys.Family[] folders = queue.Keys.FoldersOf(filter.State);
+        JobKeys.Folder[] folders = queue.Keys.FoldersOf(filter.State);
         List<StoredJob> jobs = [];
         try
         {

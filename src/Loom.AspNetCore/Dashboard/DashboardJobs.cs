@@ -59,10 +59,10 @@ internal static class DashboardJobs
     /// <summary>Returns the first 100 schedules of <c>queue</c>, ordered by name.</summary>
     public static JsonObject Schedules(DashboardCall call)
     {
-        JobKeys.Family family = Queue(call, QueueSurvey.Local(call.Store)).Keys.Schedule;
-        RangeResult page = call.Store.Range(new(family.All) { Limit = MostSchedules });
+        JobKeys.Folder folder = Queue(call, QueueSurvey.Local(call.Store)).Keys.Schedule;
+        RangeResult page = call.Store.Range(new(folder.All) { Limit = MostSchedules });
         IEnumerable<JsonObject> rows = page
-            .KeyValues.Select(pair => Timetable.Read(family.IdOf(pair.Key), pair.Value))
+            .KeyValues.Select(pair => Timetable.Read(folder.IdOf(pair.Key), pair.Value))
             .OfType<JobSchedule>()
             .Select(schedule => new JsonObject
             {

@@ -66,7 +66,7 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
     {
         await Task.Delay(pause);
         long now = Environment.TickCount64;
-        Ask(isFirst);
+        RequestReports(isFirst);
         await ((Task)Task.WhenAll(asked.Values))
             .WaitAsync(isFirst ? FirstWait : LaterWait)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -86,7 +86,7 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
     /// <paramref name="isFirst"/> is true, no dashboard was open for a while, and the stale reports are dropped. An
     /// observer cannot ask any member.
     /// </summary>
-    private void Ask(bool isFirst)
+    private void RequestReports(bool isFirst)
     {
         Collect();
         IReadOnlyList<Member> members = store.Status.Raft.IsObserver ? [] : store.Status.Listed.Members;

@@ -4,7 +4,7 @@ using System.Threading.RateLimiting;
 using Loom.AspNetCore.Errors;
 using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Etcd.Tokens;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.AspNetCore.Etcd;
 

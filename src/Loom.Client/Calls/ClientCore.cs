@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using Loom.Client.Connections;
 using Loom.Client.Options;
 using Loom.Core.Diagnostics;
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Client.Calls;
 

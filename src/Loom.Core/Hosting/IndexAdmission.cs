@@ -1,6 +1,6 @@
-using Loom.Core.Locks;
 using Loom.Core.Model;
 using Loom.Core.Records;
+using Loom.Core.Runtime;
 using Loom.Core.Shapes;
 
 namespace Loom.Core.Hosting;

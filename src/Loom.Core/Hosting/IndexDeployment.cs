@@ -1,7 +1,7 @@
 using Loom.Core.Diagnostics;
-using Loom.Core.Locks;
 using Loom.Core.Model;
 using Loom.Core.Records;
+using Loom.Core.Runtime;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Core.Hosting;

@@ -1,6 +1,8 @@
 using System.Text;
 using Loom.Core.Diagnostics;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
+using Loom.Core.Transactions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

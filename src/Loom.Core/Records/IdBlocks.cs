@@ -1,4 +1,6 @@
 using Loom.Core.Model;
+using Loom.Core.Runtime;
+using Loom.Core.Transactions;
 
 namespace Loom.Core.Records;
 

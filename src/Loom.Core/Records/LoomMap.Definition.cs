@@ -59,7 +59,7 @@ public partial class LoomMap<TKey, TValue>
             TOld old = serializer.Deserialize(bytes);
             return (serializer as IKeepsUnknown)?.FirstUnknown(bytes) is { } member
                 ? throw new FormatException(
-                    $"The upgrade would drop its member {KeyText.Show(member)}. Add that to the class of version {version}, or name it in [LoomRemoved]."
+                    $"The upgrade would drop its property {KeyText.Show(member)}. Add that to the class of version {version}, or name it in [LoomRemoved]."
                 )
                 : upgrade(old);
         }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Core.Records;
 

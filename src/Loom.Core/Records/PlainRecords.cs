@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using Loom.Core.Model;
+using Loom.Core.Transactions;
 using static Loom.LowLevel.Conditions;
 
 namespace Loom.Core.Records;

@@ -1,5 +1,6 @@
 using Loom.Core.Model;
 using Loom.Core.Shapes;
+using Loom.Core.Transactions;
 
 namespace Loom.Core.Records;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Loom.Core.Locks;
+using Loom.Core.Runtime;
 using Loom.Core.Shapes;
 
 namespace Loom.Core.Records;

@@ -29,13 +29,13 @@ internal static class TypedErrors
     public static LoomException Unmatched(string key, string member, Type type) =>
         new(
             LoomErrorCode.OutdatedMap,
-            $"The record {KeyText.Show(key)} has the member '{member}', which {type.Name} of this process lacks. This write moves or replaces that object, or changes it in a list, so the member's place is not certain. Nothing was applied. Make this change in a process that knows the member. If you have removed it for good, put [LoomRemoved(\"{member}\")] on {type.Name} (docs/embed/changing-types.md)."
+            $"The record {KeyText.Show(key)} has the property '{member}', which {type.Name} of this process lacks. This write moves or replaces that object, or changes it in a list, so the property's place is not certain. Nothing was applied. Make this change in a process that knows the property. If you have removed it for good, put [LoomRemoved(\"{member}\")] on {type.Name} (docs/embed/changing-types.md)."
         );
 
     public static LoomException LacksRequired(string key, string member, Type type) =>
         new(
             LoomErrorCode.OutdatedMap,
-            $"The record {KeyText.Show(key)} would get a new {type.Name} without the member '{member}', which this process lacks. Another class has no default for it, and could not read that record. Nothing was applied. Add the member to {type.Name}. Only if you have removed it for good, put [LoomRemoved(\"{member}\")] on {type.Name}. Before that, deploy a release that gives the member a default, or old servers and a rollback cannot read new records (docs/embed/changing-types.md)."
+            $"The record {KeyText.Show(key)} would get a new {type.Name} without the property '{member}', which this process lacks. Another class has no default for it, and could not read that record. Nothing was applied. Add the property to {type.Name}. Only if you have removed it for good, put [LoomRemoved(\"{member}\")] on {type.Name}. Before that, deploy a release that gives the property a default, or old servers and a rollback cannot read new records (docs/embed/changing-types.md)."
         );
 
     public static LoomException NewerType(string key, string derived, Type type) =>
@@ -47,7 +47,7 @@ internal static class TypedErrors
     public static LoomException CannotKeep(string key, string member, string format) =>
         new(
             LoomErrorCode.OutdatedMap,
-            $"The record {KeyText.Show(key)} has the member '{member}', which the type of this process lacks. {format} cannot keep it. Nothing was applied. Make this change in a process that knows the member (docs/embed/changing-types.md)."
+            $"The record {KeyText.Show(key)} has the property '{member}', which the type of this process lacks. {format} cannot keep it. Nothing was applied. Make this change in a process that knows the property (docs/embed/changing-types.md)."
         );
 
     public static LoomException Conflict(string key, int attempts) =>

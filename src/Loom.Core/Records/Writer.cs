@@ -1,3 +1,5 @@
+using Loom.Core.Transactions;
+
 namespace Loom.Core.Records;
 
 /// <summary>Sends typed writes to the store, or through a fence on it.</summary>

@@ -21,7 +21,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     private string Convert =>
         format == ValueShape.KeyText ? "give the map another name, and copy the records into it"
         : nextVersion is null ? "give ReadVersion a copy of the class as it was, with copies of the classes in it"
-        : $"keep the old class, and convert its records with SetVersion({nextVersion}), ReadVersion and KeepWritingVersion, which take LoomSerializer.Json<OldClass>(). An index on a member that this changes cannot be used until all records are rewritten";
+        : $"keep the old class, and convert its records with SetVersion({nextVersion}), ReadVersion and KeepWritingVersion, which take LoomSerializer.Json<OldClass>(). An index on a property that this changes cannot be used until all records are rewritten";
 
     /// <summary>Throws one error with all refusals of a class, so that one more deployment can mend them all.</summary>
     public static void ThrowIfAny(IEnumerable<LoomException> refusals)
@@ -65,7 +65,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     public static LoomException TooLarge() =>
         new(
             LoomErrorCode.RequestTooLarge,
-            "The class of the map has too many members for a shape of 512 KiB. Nothing was applied. Split the class, or set LoomMapOptions.ChecksShape to false."
+            "The class of the map has too many properties for a shape of 512 KiB. Nothing was applied. Split the class, or set LoomMapOptions.ChecksShape to false."
         );
 
     public LoomException OtherForm(string path, string stored, string own) =>
@@ -136,7 +136,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     public LoomException Removed(SharedPlace place, MemberShape lost) =>
         Refuse(
             $"stores {ShapePath.Member(place.Path, lost.Name)}, which {NameOf(place)} lacks",
-            $"Add it again if another service uses it, or until each record has its value in the member that replaces it. Only if no one needs its values, {Removal(place, lost)}"
+            $"Add it again if another service uses it, or until each record has its value in the property that replaces it. Only if no one needs its values, {Removal(place, lost)}"
         );
 
     public LoomException NoLongerRead(SharedPlace place, MemberShape lost) =>
@@ -186,7 +186,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
         bool isExplicit = member.Source?.IsDefined(typeof(JsonRequiredAttribute)) == true;
         string fix = isExplicit ? "Remove its [JsonRequired]" : GiveDefault(place, member, DefaultValues.Parse(stored));
         return Refuse(
-            $"may have records without {NameOf(place, member)}, and that member has no constant default. They would fail, or get a value that the class does not mean",
+            $"may have records without {NameOf(place, member)}, and that property has no constant default. They would fail, or get a value that the class does not mean",
             $"{(stored is null ? UnlessRenamed(place) : "")}{fix}. {FillOlderRecords(place, member)}"
         );
     }
@@ -274,7 +274,7 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
         )
         + (
             lost.IsRequired
-                ? ". Before that, deploy a release that gives the member a constant default, or old servers and a rollback cannot read new records"
+                ? ". Before that, deploy a release that gives the property a constant default, or old servers and a rollback cannot read new records"
                 : ""
         );
 

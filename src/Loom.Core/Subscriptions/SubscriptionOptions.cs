@@ -23,7 +23,7 @@ public sealed class SubscriptionOptions : LeaderServiceOptions
     /// a record for a process that reads it whole, unless those members have their defaults. If a later release passes such a member on to the target, raise the
     /// subscription's version in it, so that the rows which were delivered without the member get it too.
     /// </summary>
-    public bool IgnoresUnknownMembers { get; set; }
+    public bool IgnoresUnknownProperties { get; set; }
 
     /// <summary>
     /// Whether one of the records that swap values of a unique index is delivered as a delete and a later put, in one

@@ -82,13 +82,14 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
                 changes.Add(change);
             }
             else if (
-                !process.Options.IgnoresUnknownMembers && await missed.MayBeOfNewerClassAsync(ct).ConfigureAwait(false)
+                !process.Options.IgnoresUnknownProperties
+                && await missed.MayBeOfNewerClassAsync(ct).ConfigureAwait(false)
             )
             {
                 // The later value is then no correction, and the target must get both.
                 throw new LoomException(
                     LoomErrorCode.OutdatedMap,
-                    $"A record has had a value that {typeof(TValue).Name} of this process cannot read, and a newer class writes the map, so the subscription waits for a process with that class. If none will come, as after a rollback, set SubscriptionOptions.IgnoresUnknownMembers, which leaves that value out. The record is {KeyText.Show(layout.RecordPrefix + layout.IdOf(one.KeyValue))}."
+                    $"A record has had a value that {typeof(TValue).Name} of this process cannot read, and a newer class writes the map, so the subscription waits for a process with that class. If none will come, as after a rollback, set SubscriptionOptions.IgnoresUnknownProperties, which leaves that value out. The record is {KeyText.Show(layout.RecordPrefix + layout.IdOf(one.KeyValue))}."
                 );
             }
         }
@@ -99,7 +100,7 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
     /// <summary>Refuses a put with an unknown member, even if the record has changed since: a newer process can deliver both.</summary>
     private async ValueTask RequireWholeAsync(WatchEvent change, KeyValue? replaced, bool isCopy, CancellationToken ct)
     {
-        if (change.Kind != WatchEventKind.Put || process.Options.IgnoresUnknownMembers)
+        if (change.Kind != WatchEventKind.Put || process.Options.IgnoresUnknownProperties)
         {
             return;
         }
@@ -109,7 +110,7 @@ internal sealed class SubscriptionReader<TKey, TValue>(MapLayout<TKey, TValue> l
         {
             throw new LoomException(
                 LoomErrorCode.OutdatedMap,
-                $"A record has the member {KeyText.Show(member)}, which {typeof(TValue).Name} of this process lacks, so the subscription waits for a process that has it. If none will come, as after a rollback, or if the target needs only some members, set SubscriptionOptions.IgnoresUnknownMembers, and raise the version of the subscription in the release that delivers the member. If the member is gone for good, name it in [LoomRemoved] on its class. The record is {KeyText.Show(layout.RecordPrefix + layout.IdOf(change.KeyValue))}, and was not delivered."
+                $"A record has the property {KeyText.Show(member)}, which {typeof(TValue).Name} of this process lacks, so the subscription waits for a process that has it. If none will come, as after a rollback, or if the target needs only some properties, set SubscriptionOptions.IgnoresUnknownProperties, and raise the version of the subscription in the release that delivers the property. If the property is gone for good, name it in [LoomRemoved] on its class. The record is {KeyText.Show(layout.RecordPrefix + layout.IdOf(change.KeyValue))}, and was not delivered."
             );
         }
     }

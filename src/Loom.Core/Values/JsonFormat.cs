@@ -15,10 +15,10 @@ internal sealed class JsonFormat(JsonTypeInfo writtenAs, JsonTypeInfo readAs, Fu
     public override string FixOfMember =>
         readAs.Options.TypeInfoResolver is StateResolver
             ? "Let no converter, callback or ignore condition change it. If Loom cannot store it, as a lock or a Lazy, give the class a parameterless constructor, which may be private, and set it there or in an initializer."
-            : "A JsonSerializerContext sets only public members. Give it a public getter, and a public setter or a parameter in a [JsonConstructor], which must not change the value. A public field needs IncludeFields.";
+            : "A JsonSerializerContext sets only public properties. Give it a public getter, and a public setter or a parameter in a [JsonConstructor], which must not change the value. A public field needs IncludeFields.";
 
     public override string FixOfType =>
-        "Give the member a [JsonConverter], or keep its value in a string or in a type of your own."
+        "Give the property a [JsonConverter], or keep its value in a string or in a type of your own."
         + (readAs.Options.IncludeFields ? "" : " A tuple needs IncludeFields.");
 
     public override string FixOfDerived(string baseType, string derived) =>

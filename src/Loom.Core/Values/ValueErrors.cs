@@ -76,7 +76,7 @@ internal static class ValueErrors
             LossKind.Collection => "Keep the elements in a List, an array, a HashSet or a Dictionary.",
             LossKind.Comparer =>
                 "Declare it as a class that sets the comparer, such as: class Tags() : HashSet<string>(StringComparer.OrdinalIgnoreCase).",
-            LossKind.BesideElements => "Keep the collection in a member of a class that is no collection itself.",
+            LossKind.BesideElements => "Keep the collection in a property of a class that is no collection itself.",
             LossKind.Key => "Use strings, numbers or GUIDs as keys, or keep the entries in a List.",
             LossKind.HashCode => "Remove the field, and compute the hash code in GetHashCode.",
             LossKind.BrokenText => "Cut text only between whole characters, or store it as bytes.",

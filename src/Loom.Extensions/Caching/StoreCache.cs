@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Loom.Core.Transactions;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging;
 using static Loom.LowLevel.Conditions;

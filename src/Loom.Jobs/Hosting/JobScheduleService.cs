@@ -1,4 +1,4 @@
-using Loom.Core.Locks;
+using Loom.Core.Runtime;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;

@@ -162,7 +162,7 @@ internal sealed class OverdueJobs(ILoomLocalStore store, JobKeys keys, IReadOnly
             : "No job is running. The log of the workers says why they claim none.";
     }
 
-    private List<StoredJob> Read(JobKeys.Family folder) =>
+    private List<StoredJob> Read(JobKeys.Folder folder) =>
         [
             .. store
                 .Range(new(folder.All) { Limit = Sample, SkipsCount = true })

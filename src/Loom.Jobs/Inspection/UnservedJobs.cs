@@ -33,7 +33,7 @@ internal readonly record struct UnservedJobs
         }
 
         List<string> kinds = [];
-        foreach (JobKeys.Family folder in queue.Keys.FoldersOf(JobState.Waiting))
+        foreach (JobKeys.Folder folder in queue.Keys.FoldersOf(JobState.Waiting))
         {
             RangeQuery first = new(folder.All) { Limit = Sample, SkipsCount = true };
             RangeResult page = await queue.Reads.PageAsync(first, [], token).ConfigureAwait(false);

@@ -50,89 +50,89 @@ internal sealed class JobKeys
     /// The key prefix that every worker of the queue watches. It contains the ready and the running jobs, timers,
     /// requests to wake a job, workers, marks of order keys, schedules and the queue's settings.
     /// </summary>
-    public Family Live { get; }
+    public Folder Live { get; }
 
     /// <summary>The key prefix of the jobs that wait for a worker, or will be due soon.</summary>
-    public Family Ready { get; }
+    public Folder Ready { get; }
 
     /// <summary>
     /// The key prefix of the running jobs. The create revision of a job's key here is the fencing token of its worker's
     /// claim.
     /// </summary>
-    public Family Running { get; }
+    public Folder Running { get; }
 
     /// <summary>
     /// The key prefix of the jobs that wait for a later time, a signal or a child. Workers do not watch it, so these
     /// jobs cost them nothing.
     /// </summary>
-    public Family Later { get; }
+    public Folder Later { get; }
 
     /// <summary>
     /// The key prefix of the jobs that their last worker could not run. Workers treat them as ready, so that each new
     /// process tries them once (rule J14).
     /// </summary>
-    public Family Parked { get; }
+    public Folder Parked { get; }
 
     /// <summary>The key prefix that has a mark for each job that is half done, so that they can be counted.</summary>
-    public Family AwaitsUndo => field ??= new(root + "/awaits-undo/");
+    public Folder AwaitsUndo => field ??= new(root + "/awaits-undo/");
 
-    public Family Done { get; }
+    public Folder Done { get; }
 
     /// <summary>
     /// The key prefix of the small records that keep the ids of done jobs taken (rule J19). Lists and counts leave them
     /// out.
     /// </summary>
-    public Family Remembered { get; }
+    public Folder Remembered { get; }
 
-    public Family Dead { get; }
+    public Folder Dead { get; }
 
-    public Family Cancelled { get; }
+    public Folder Cancelled { get; }
 
     /// <summary>
     /// The key prefix of the child jobs that are dead or cancelled. Lists and counts leave them out, because their
     /// parent stands for them.
     /// </summary>
-    public Family FailedChild => field ??= new(root + "/failed-child/") { State = null };
+    public Folder FailedChild => field ??= new(root + "/failed-child/") { State = null };
 
     /// <summary>
     /// The key prefix of the queue's timers. A key <c>TIME/ID</c> tells the workers to check that job once that time
     /// has come (rule J6).
     /// </summary>
-    public Family Timer => field ??= new(root + "/live/timer/");
+    public Folder Timer => field ??= new(root + "/live/timer/");
 
     /// <summary>
     /// The key prefix of the wake keys, which tell the workers to check a job now (rule J6). A key is the job's id, a
     /// tab, and the reason: the name of a child that has ended, <c>/:signal</c>, or nothing.
     /// </summary>
-    public Family Wake => field ??= new(root + "/live/wake/");
+    public Folder Wake => field ??= new(root + "/live/wake/");
 
     /// <summary>
     /// The key prefix under which each live worker has one key. The key is attached to the worker's lease, so it
     /// disappears when the worker dies.
     /// </summary>
-    public Family Worker => field ??= new(root + "/live/worker/");
+    public Folder Worker => field ??= new(root + "/live/worker/");
 
     /// <summary>
     /// The key prefix that has a mark for each order key whose first job waits in <see cref="Later"/>. Workers do not
     /// see that job, and would otherwise start the second one (rule J7).
     /// </summary>
-    public Family Order => field ??= new(root + "/live/order/");
+    public Folder Order => field ??= new(root + "/live/order/");
 
     /// <summary>
     /// The key prefix under which each running job with a concurrency key occupies one key <c>NUMBER/KEY</c>, which
     /// lets the store enforce the limit of that concurrency key (rule J8).
     /// </summary>
-    public Family Slot => field ??= new(root + "/slot/");
+    public Folder Slot => field ??= new(root + "/slot/");
 
     /// <summary>The key prefix of the queue's pause and limits (see <see cref="QueueControl"/>).</summary>
-    public Family Control => field ??= new(root + "/live/control/");
+    public Folder Control => field ??= new(root + "/live/control/");
 
-    public Family Schedule => field ??= new(root + "/live/schedule/");
+    public Folder Schedule => field ??= new(root + "/live/schedule/");
 
     /// <summary>
     /// The key prefix that holds, for each schedule, the hashes of the definitions that hosts have declared (rule J9).
     /// </summary>
-    public Family Declared => field ??= new(root + "/declared/");
+    public Folder Declared => field ??= new(root + "/declared/");
 
     /// <summary>Returns the id of a job's parent, or null if the job is not a child.</summary>
     public static string? ParentOf(string id) =>
@@ -193,13 +193,13 @@ internal sealed class JobKeys
     /// Returns the key prefixes, one for each state, under which the job with this id may be stored. The first one that
     /// has it counts, because a job that is done may already have its record under <see cref="Remembered"/>.
     /// </summary>
-    public Family[] FoldersOf(string id) =>
+    public Folder[] FoldersOf(string id) =>
         ParentOf(id) is null
             ? [Ready, Running, Later, Parked, Done, Dead, Cancelled, Remembered]
             : [Ready, Running, Later, Parked, Done, FailedChild];
 
     /// <summary>Returns the key prefix of the job that a watched key stands for, or null if it is no job's record.</summary>
-    public Family? LiveFolderOf(ReadOnlyMemory<byte> key) =>
+    public Folder? LiveFolderOf(ReadOnlyMemory<byte> key) =>
         key switch
         {
             _ when Ready.Has(key) => Ready,
@@ -211,7 +211,7 @@ internal sealed class JobKeys
     /// <summary>
     /// Returns the key prefixes of the jobs in a state, or in any state if it is null. Failed children are left out.
     /// </summary>
-    public Family[] FoldersOf(JobState? state) =>
+    public Folder[] FoldersOf(JobState? state) =>
         Array.FindAll([Ready, Running, Later, Parked, Done, Dead, Cancelled], one =>
             state is null || one.State == state
         );
@@ -224,7 +224,7 @@ internal sealed class JobKeys
     /// A child's folder lies within that of its parent. So the data of a finished child is still there if the parent
     /// must undo it, and one delete removes the whole tree.
     /// </remarks>
-    public Family DataOf(JobRecord job) =>
+    public Folder DataOf(JobRecord job) =>
         new(
             job.ParentData is { } parent
                 ? $"{parent}{Children}{job.Nonce:x}/"
@@ -232,7 +232,7 @@ internal sealed class JobKeys
         );
 
     /// <summary>Returns the key prefix of the data of all descendants of a job.</summary>
-    public Family ChildrenOf(JobRecord job) => new(DataOf(job).Text(Children));
+    public Folder ChildrenOf(JobRecord job) => new(DataOf(job).Text(Children));
 
     /// <summary>
     /// Returns the data of the descendants within a range that <see cref="DataOf"/> or <see cref="ChildrenOf"/> has
@@ -250,19 +250,19 @@ internal sealed class JobKeys
     }
 
     /// <summary>Returns the key prefix of a job's unread signals.</summary>
-    public Family SignalsOf(JobRecord job) => new(DataOf(job).Text("signals/"));
+    public Folder SignalsOf(JobRecord job) => new(DataOf(job).Text("signals/"));
 
     /// <summary>
     /// Returns the key prefix of the signals that a job has read. Each start of the job has a
-    /// <see cref="Family.Part"/>, so that a restart can read them again.
+    /// <see cref="Folder.Part"/>, so that a restart can read them again.
     /// </summary>
-    public Family TakenSignalsOf(JobRecord job) => new(DataOf(job).Text("taken-signals/"));
+    public Folder TakenSignalsOf(JobRecord job) => new(DataOf(job).Text("taken-signals/"));
 
     /// <summary>
-    /// Returns the key prefix of the ids of a job's last signals, with a <see cref="Family.Part"/> for each group of
+    /// Returns the key prefix of the ids of a job's last signals, with a <see cref="Folder.Part"/> for each group of
     /// them. These ids let the job ignore a signal that is sent twice.
     /// </summary>
-    public Family SignalIdsOf(JobRecord job) => new(DataOf(job).Text("signal-ids/"));
+    public Folder SignalIdsOf(JobRecord job) => new(DataOf(job).Text("signal-ids/"));
 
     /// <summary>
     /// Returns the key that exists while senders may append signals to a job. They depend on this key and not on the
@@ -286,9 +286,9 @@ internal sealed class JobKeys
         ];
 
     /// <summary>Returns the key prefix of a job's journal, which records its steps, waits and children.</summary>
-    public Family StepsOf(JobRecord job) => new(DataOf(job).Text("steps/"));
+    public Folder StepsOf(JobRecord job) => new(DataOf(job).Text("steps/"));
 
-    public static Family StepsOfParent(JobRecord child) => new(child.ParentData + "steps/");
+    public static Folder StepsOfParent(JobRecord child) => new(child.ParentData + "steps/");
 
     public byte[] WorkerKey(long worker) => Worker[$"{worker:x}"];
 
@@ -325,7 +325,7 @@ internal sealed class JobKeys
             : null;
 
     /// <summary>A folder: all keys that consist of one prefix and an id.</summary>
-    internal sealed class Family(string text)
+    internal sealed class Folder(string text)
     {
         private readonly byte[] prefix = KeyText.Bytes(text);
 
@@ -361,7 +361,7 @@ internal sealed class JobKeys
         public string Text(string id) => text + id;
 
         /// <summary>Returns a numbered folder within this one. Such folders sort by their numbers.</summary>
-        public Family Part(long number) => new($"{text}{number:x16}/");
+        public Folder Part(long number) => new($"{text}{number:x16}/");
 
         /// <summary>Returns the range of the numbered folders that come before this number.</summary>
         public KeyRange PartsBefore(long number) => new(prefix, Part(number).prefix);

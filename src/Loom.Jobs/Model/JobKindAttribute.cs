@@ -34,9 +34,9 @@ public sealed class JobKindAttribute(string name) : Attribute
     /// The type has no kind, or is derived from a polymorphic base class, which must be used in its place.
     /// </exception>
     internal static string OfSignal<T>() =>
-        Known<T>.PolymorphicBase is { } family
+        Known<T>.PolymorphicBase is { } baseType
             ? throw new ArgumentException(
-                $"A signal is known by its type, so a {typeof(T).Name} would never reach a wait for {family.Name}. Nothing was written. Send it and wait for it as {family.Name}: SignalAsync<{family.Name}> and WaitForSignalAsync<{family.Name}>."
+                $"A signal is known by its type, so a {typeof(T).Name} would never reach a wait for {baseType.Name}. Nothing was written. Send it and wait for it as {baseType.Name}: SignalAsync<{baseType.Name}> and WaitForSignalAsync<{baseType.Name}>."
             )
             : Of<T>()
                 ?? throw new ArgumentException(

@@ -103,7 +103,7 @@ internal static class JobValues
         {
             T value = serializer.Deserialize(bytes);
             return (serializer as JsonValues<T>)?.FirstUnknown(bytes) is { } member
-                ? throw new JsonException($"The type lacks the member '{member}'.")
+                ? throw new JsonException($"The type lacks the property '{member}'.")
                 : value;
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)

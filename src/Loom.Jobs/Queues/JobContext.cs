@@ -319,7 +319,7 @@ public sealed partial class JobContext
             return;
         }
 
-        JobKeys.Family data = Held.Keys.DataOf(Held.Record);
+        JobKeys.Folder data = Held.Keys.DataOf(Held.Record);
         await Held.RepeatAsync(async () =>
             {
                 (_, OperationResult[] read, _) = await Held

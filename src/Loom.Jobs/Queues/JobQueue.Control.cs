@@ -168,7 +168,7 @@ public sealed partial class JobQueue
         JobFilter filter,
         Func<StoredJob?, List<Operation>?> change,
         CancellationToken token,
-        JobKeys.Family[]? folders = null
+        JobKeys.Folder[]? folders = null
     )
     {
         ArgumentNullException.ThrowIfNull(filter);

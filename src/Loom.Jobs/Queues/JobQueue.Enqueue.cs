@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
+using Loom.Core.Transactions;
 
 namespace Loom.Jobs;
 

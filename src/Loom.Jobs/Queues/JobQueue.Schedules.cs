@@ -179,7 +179,7 @@ public sealed partial class JobQueue
     /// </summary>
     private async ValueTask<string?> FindOpenJobAsync(string schedule, CancellationToken token)
     {
-        JobKeys.Family[] open = [Keys.Ready, Keys.Running, Keys.Later, Keys.Parked];
+        JobKeys.Folder[] open = [Keys.Ready, Keys.Running, Keys.Later, Keys.Parked];
         return await Reads
             .JobsAsync(open, new() { IdPrefix = schedule + '@' }, after: null, token)
             .Select(job => job.Id)

@@ -222,7 +222,7 @@ public sealed partial class JobQueue
     /// </summary>
     public async Task<JobQueueStatus> GetStatusAsync(CancellationToken cancellationToken = default)
     {
-        JobKeys.Family[] folders = Keys.FoldersOf(state: null);
+        JobKeys.Folder[] folders = Keys.FoldersOf(state: null);
         Operation[] reads = [.. folders.Select(one => JobReads.Count(one.All)), new RangeOperation(Keys.Control.All)];
         RangeResult[] read =
         [
@@ -289,7 +289,7 @@ public sealed partial class JobQueue
                     and var first
         )
         {
-            JobKeys.Family keys = Keys.DataOf(first);
+            JobKeys.Folder keys = Keys.DataOf(first);
             (job, data, _) = await Reads
                 .JobAsync(job!.Id, [keys.Get(JobWrites.Payload), keys.Get(JobWrites.Progress)], token)
                 .ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
+using Loom.Core.Transactions;
 
 namespace Loom.Jobs;
 
@@ -104,7 +105,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     /// </summary>
     public async ValueTask StepsAsync(JobRecord job, StepEntries entries, CancellationToken token)
     {
-        JobKeys.Family steps = keys.StepsOf(job);
+        JobKeys.Folder steps = keys.StepsOf(job);
         (List<KeyValue> pairs, long revision) = await NewerAsync(steps.All, entries.Revision, token)
             .ConfigureAwait(false);
         entries.Add(steps, pairs, revision);
@@ -144,7 +145,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     /// </param>
     /// <param name="token">Cancels the enumeration.</param>
     public async IAsyncEnumerable<StoredJob> JobsAsync(
-        JobKeys.Family[] folders,
+        JobKeys.Folder[] folders,
         JobFilter filter,
         ListPosition? after,
         [EnumeratorCancellation] CancellationToken token
@@ -161,10 +162,10 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
 
         // Merges the folders. If the caller stops early, their enumerators are not disposed of, which is harmless
         // because they hold no resource.
-        PriorityQueue<(JobKeys.Family Folder, IAsyncEnumerator<KeyValue> Pairs), ListPosition> heads = new(
+        PriorityQueue<(JobKeys.Folder Folder, IAsyncEnumerator<KeyValue> Pairs), ListPosition> heads = new(
             ListPosition.Order
         );
-        foreach ((JobKeys.Family folder, KeyRange range) in folders.Zip(ranges))
+        foreach ((JobKeys.Folder folder, KeyRange range) in folders.Zip(ranges))
         {
             RangeQuery query = new(range) { Revision = revision };
 
@@ -186,7 +187,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
             await AdvanceAsync(folder, pairs.GetAsyncEnumerator(token)).ConfigureAwait(false);
         }
 
-        while (heads.TryDequeue(out (JobKeys.Family Folder, IAsyncEnumerator<KeyValue> Pairs) head, out _))
+        while (heads.TryDequeue(out (JobKeys.Folder Folder, IAsyncEnumerator<KeyValue> Pairs) head, out _))
         {
             if (
                 head.Folder.IdOf(head.Pairs.Current.Key) is { } id
@@ -200,7 +201,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
             await AdvanceAsync(head.Folder, head.Pairs).ConfigureAwait(false);
         }
 
-        async ValueTask AdvanceAsync(JobKeys.Family folder, IAsyncEnumerator<KeyValue> pairs)
+        async ValueTask AdvanceAsync(JobKeys.Folder folder, IAsyncEnumerator<KeyValue> pairs)
         {
             if (await pairs.MoveNextAsync().ConfigureAwait(false))
             {

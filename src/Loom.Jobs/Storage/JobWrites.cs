@@ -64,7 +64,7 @@ internal static class JobWrites
 
         JobRecord? last = to ?? from?.Record;
         to = to is null ? last?.Replacement() : to.Successor() ?? to;
-        JobKeys.Family? folder = to is null ? null : FolderOf(keys, id, to, now);
+        JobKeys.Folder? folder = to is null ? null : FolderOf(keys, id, to, now);
 
         // The put comes before the delete, so that a worker which applies the events one by one never finds the job
         // missing.
@@ -171,7 +171,7 @@ internal static class JobWrites
     private static bool MayHaveChildrenToStop(JobRecord? job) =>
         job is { IsOpen: true, EndsAs: not null, HasSteps: true };
 
-    private static JobKeys.Family FolderOf(JobKeys keys, string id, JobRecord job, DateTimeOffset now) =>
+    private static JobKeys.Folder FolderOf(JobKeys keys, string id, JobRecord job, DateTimeOffset now) =>
         job.State switch
         {
             JobState.Waiting when job.IsParked => keys.Parked,
@@ -261,7 +261,7 @@ internal static class JobWrites
         byte[]? Undo
     )
     {
-        public static Marks Of(JobKeys keys, string id, JobRecord? job, JobKeys.Family? folder)
+        public static Marks Of(JobKeys keys, string id, JobRecord? job, JobKeys.Folder? folder)
         {
             if (job is null)
             {

@@ -13,7 +13,7 @@ internal static partial class ParentLink
     private static partial Regex DataFolder { get; }
 
     /// <summary>Returns whether a record names only keys of the form that Loom itself would give it. It reads nothing.</summary>
-    public static bool IsWellFormed(JobKeys keys, JobKeys.Family folder, string id, JobRecord job)
+    public static bool IsWellFormed(JobKeys keys, JobKeys.Folder folder, string id, JobRecord job)
     {
         if (HasNoParent(job))
         {

@@ -21,10 +21,10 @@ internal sealed class SignalAppend(JobKeys keys, JobRecord job, string? signalId
     /// <summary>The key whose version counts the writes of signals with an id.</summary>
     private const string Counter = "count";
 
-    private readonly JobKeys.Family ids = keys.SignalIdsOf(job);
+    private readonly JobKeys.Folder ids = keys.SignalIdsOf(job);
     private long group;
 
-    public JobKeys.Family Signals { get; } = keys.SignalsOf(job);
+    public JobKeys.Folder Signals { get; } = keys.SignalsOf(job);
 
     /// <summary>How many unread signals <see cref="ReadAsync"/> has found.</summary>
     public long Unread { get; private set; }

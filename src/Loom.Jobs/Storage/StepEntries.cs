@@ -142,7 +142,7 @@ internal sealed class StepEntries
 
     /// <summary>Adds the keys that a read of the journal has returned, and notes the revision of that read.</summary>
     /// <exception cref="LoomException">Corruption: an entry cannot be read.</exception>
-    public void Add(JobKeys.Family steps, List<KeyValue> pairs, long revision)
+    public void Add(JobKeys.Folder steps, List<KeyValue> pairs, long revision)
     {
         lock (gate)
         {

@@ -5,13 +5,13 @@ namespace Loom.Jobs;
 /// <summary>
 /// One job as a read has found it: its record, the key prefix that shows its state, and the revisions of its key.
 /// </summary>
-internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family folder, long created, long modified)
+internal sealed class StoredJob(string id, JobRecord record, JobKeys.Folder folder, long created, long modified)
 {
     public string Id => id;
 
     public JobRecord Record => record;
 
-    public JobKeys.Family Folder => folder;
+    public JobKeys.Folder Folder => folder;
 
     public JobState State => record.State;
 
@@ -33,7 +33,7 @@ internal sealed class StoredJob(string id, JobRecord record, JobKeys.Family fold
     /// A job that has just become ready gets the revision of that write as its age in the queue
     /// (<see cref="JobRecord.Turn"/>).
     /// </summary>
-    public static StoredJob Of(JobKeys keys, JobKeys.Family folder, string id, KeyValue pair)
+    public static StoredJob Of(JobKeys keys, JobKeys.Folder folder, string id, KeyValue pair)
     {
         JobRecord record = JobRecord.Read(pair.Value);
         record.State = folder.State switch

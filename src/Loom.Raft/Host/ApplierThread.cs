@@ -164,7 +164,7 @@ internal sealed class ApplierThread
             catch (Exception e)
             {
                 failed = true;
-                context.Turn.Bring(new HostFailed(e));
+                context.Runner.Bring(new HostFailed(e));
                 RefuseCaptures();
                 return;
             }
@@ -182,7 +182,7 @@ internal sealed class ApplierThread
                 Install(state);
                 break;
             case CaptureRequested capture:
-                context.Turn.Bring(new StateCaptured(applier.Capture(), capture.Done));
+                context.Runner.Bring(new StateCaptured(applier.Capture(), capture.Done));
                 break;
         }
     }
@@ -230,7 +230,7 @@ internal sealed class ApplierThread
         AppliedBatch applied = applier.ApplyBatch(part) with { EndsWork = endsWork };
         long took = context.Now() - began;
         Feed?.Applied(part.Entries, applied.ApplyHash);
-        context.Turn.Bring(new BatchApplied(applied));
+        context.Runner.Bring(new BatchApplied(applied));
         context.Metrics.Applied(took);
         if (took > LongApply)
         {
@@ -273,7 +273,7 @@ internal sealed class ApplierThread
         {
             if (told?.LacksData != applier.LacksData)
             {
-                context.Turn.Bring(told = new ApplyPaused(obstacle, applier.LacksData));
+                context.Runner.Bring(told = new ApplyPaused(obstacle, applier.LacksData));
             }
             _ = work.Wait(SpaceRetry);
             if (stopping)
@@ -283,7 +283,7 @@ internal sealed class ApplierThread
             // Checkpoints let the log and the record files shrink, so they are what frees space.
             checkpoints.TakeIfDue(context.Now());
         } while (!(isReplaced = TryDropForSnapshot()) && !applier.TryReserve(next, out obstacle));
-        context.Turn.Bring(new ApplyPaused(null));
+        context.Runner.Bring(new ApplyPaused(null));
         return !isReplaced;
     }
 
@@ -328,7 +328,7 @@ internal sealed class ApplierThread
         SnapshotInstalled installed = applier.Switch(state);
         checkpoints.Replace(installed.Opened.CheckpointIndex);
         Feed?.Tail.Restart(installed.Opened.Index);
-        context.Turn.Bring(installed);
+        context.Runner.Bring(installed);
         settled(state.Installation);
     }
 }

@@ -17,7 +17,7 @@ internal sealed class CallQueue(Signal wake, Inbox inbox)
     /// loop, which takes all those calls together. If it never ends, the timer causes a step.
     /// </summary>
     /// <remarks>
-    /// Each step sets this before it releases the turn, and checks the inbox afterwards. So no call is overlooked.
+    /// Each step sets this before another step may begin, and checks the inbox afterwards. So no call is overlooked.
     /// </remarks>
     public bool IsStepComing
     {

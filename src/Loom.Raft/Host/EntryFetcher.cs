@@ -1,6 +1,6 @@
+using Loom.Platform;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
-using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;
 
@@ -44,7 +44,7 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
     /// may lack the first entry, for which the read waits, so that entry is then requested separately.
     /// </summary>
     /// <returns>The copies, or null if the source did not respond.</returns>
-    private static LogCopies? Ask(UnreadableEntries damage, Func<WantedEntries, LogCopies?> source)
+    private static LogCopies? FetchCopies(UnreadableEntries damage, Func<WantedEntries, LogCopies?> source)
     {
         LogCopies? all = source(damage.Wanted);
         if (all is not { Entries.Count: > 0 } || all.Entries.Exists(copy => copy.Index == damage.First))
@@ -61,13 +61,13 @@ internal sealed class EntryFetcher(HostContext context, RunningReplica running)
 
     private void Fetch(UnreadableEntries damage, MemberId[] others)
     {
-        List<Entry> copies = Ask(damage, running.Directory.FindEntries)?.Entries ?? [];
+        List<Entry> copies = FetchCopies(damage, running.Directory.FindEntries)?.Entries ?? [];
         bool IsFound() => copies.Exists(copy => copy.Index == damage.First);
         bool allResponded = true;
         long highestBase = 0;
         foreach (MemberId other in others.TakeWhile(_ => !IsFound() && !context.IsStopping))
         {
-            LogCopies? found = Ask(damage, wanted =>
+            LogCopies? found = FetchCopies(damage, wanted =>
                 LogSources.Call(running.Peers.Transport, other, wanted, CancellationToken.None)
             );
             copies.AddRange(found?.Entries ?? []);

@@ -126,7 +126,7 @@ internal sealed class FeedThread(HostContext context, FeedSource source)
         {
             while (RunPosted())
             {
-                long dueAt = source.Turn(waiting);
+                long dueAt = source.Step(waiting);
                 Count();
                 long now = context.Now();
                 waiting.Wait(Math.Clamp(dueAt, now, now + LongestSleep) - now);

@@ -23,7 +23,7 @@ internal sealed class HostContext
         Dates = new MemberDates(Date, settings.Seed | 1, settings.Channels.SilenceLimit);
         PeerLog = new BoundedLog(settings.Log, settings.Now, burst: 50, pause: 2_000_000_000);
         Inbox = new Inbox(Wake);
-        Turn = new LoopTurn(Wake, Inbox);
+        Runner = new LoopRunner(Wake, Inbox);
         Writes = new CallQueue(Wake, Inbox);
         Reads = new CallQueue(Wake, Inbox);
         Metrics = new RaftMetrics(settings.Options.Name, settings.Options.DataDirectory);
@@ -54,7 +54,7 @@ internal sealed class HostContext
     public Inbox Inbox { get; }
 
     /// <summary>Decides which thread runs the loop.</summary>
-    public LoopTurn Turn { get; }
+    public LoopRunner Runner { get; }
 
     public CallQueue Writes { get; }
 

@@ -135,7 +135,7 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
 
     /// <summary>
     /// Adds one of the member's own events, even if the inbox is full. It does not wake the loop, because the caller
-    /// runs the loop itself (<see cref="LoopTurn.Run"/>).
+    /// runs the loop itself (<see cref="LoopRunner.Run"/>).
     /// </summary>
     public void Add(ReplicaEvent happened)
     {
@@ -165,7 +165,7 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
 
     /// <summary>
     /// Adds an event from a peer, and blocks while the inbox is full. It wakes the loop only while it blocks, because
-    /// the caller runs the loop itself afterwards (<see cref="LoopTurn.Run"/>). A closed inbox drops the event.
+    /// the caller runs the loop itself afterwards (<see cref="LoopRunner.Run"/>). A closed inbox drops the event.
     /// </summary>
     public void AddWaiting(ReplicaEvent happened, long size)
     {

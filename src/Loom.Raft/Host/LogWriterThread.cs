@@ -102,7 +102,7 @@ internal sealed class LogWriterThread
                 // The first error ends this member (rule L1). The replica reports it, and the write is not retried.
                 error = e;
             }
-            context.Turn.Bring(new LogBatchCompleted(batch.Sequence, error));
+            context.Runner.Bring(new LogBatchCompleted(batch.Sequence, error));
             if (log.NeedsAhead)
             {
                 ahead.Set();
@@ -148,7 +148,7 @@ internal sealed class LogWriterThread
                 batch.Write();
                 if (paused)
                 {
-                    context.Turn.Bring(new LogPaused(null));
+                    context.Runner.Bring(new LogPaused(null));
                 }
                 return;
             }
@@ -156,7 +156,7 @@ internal sealed class LogWriterThread
             {
                 if (!paused)
                 {
-                    context.Turn.Bring(new LogPaused(e.Message));
+                    context.Runner.Bring(new LogPaused(e.Message));
                 }
                 paused = true;
                 _ = work.Wait(SpaceRetry);

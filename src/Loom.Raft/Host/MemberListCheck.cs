@@ -61,7 +61,7 @@ internal sealed class MemberListCheck(HostContext context, RunningReplica runnin
         foreign.IntersectWith(absent.Select(member => member.Name));
         foreach (InitialMember member in absent.TakeWhile(_ => !context.IsStopping))
         {
-            if (member.PeerUrls.Select(Ask).FirstOrDefault(hello => hello is not null) is not { } theirs)
+            if (member.PeerUrls.Select(FetchHello).FirstOrDefault(hello => hello is not null) is not { } theirs)
             {
                 continue;
             }
@@ -87,7 +87,7 @@ internal sealed class MemberListCheck(HostContext context, RunningReplica runnin
         && !RestoreOrigin.IsCopy(theirs.Origin);
 
     /// <summary>Returns what the member at this URL says about itself, or null if it cannot be reached.</summary>
-    private PeerHello? Ask(string url)
+    private PeerHello? FetchHello(string url)
     {
         PeerHello own = PeerHello.Untold(ChannelKind.Inquiry) with
         {

@@ -167,14 +167,14 @@ internal sealed class ObserverHost : RaftHost
         try
         {
             Step();
-            Context.Turn.Open(Step);
+            Context.Runner.Open(Step);
             while (!Context.IsStopping)
             {
-                _ = Context.Turn.Sleep(Context.Now);
-                Context.Turn.RunOwn(Step);
+                _ = Context.Runner.Sleep(Context.Now);
+                Context.Runner.RunOwn(Step);
             }
 
-            Context.Turn.Close();
+            Context.Runner.Close();
             Step();
         }
         catch (Exception e)
@@ -187,7 +187,7 @@ internal sealed class ObserverHost : RaftHost
 
     /// <summary>
     /// Runs one step of the observer's loop: it passes all waiting events to the core, and carries out the results. Any
-    /// thread may run it, but only one at a time (<see cref="LoopTurn"/>).
+    /// thread may run it, but only one at a time (<see cref="LoopRunner"/>).
     /// </summary>
     private void Step()
     {
@@ -208,7 +208,7 @@ internal sealed class ObserverHost : RaftHost
         Publish(effects);
         LeaveStalledSource(now);
         CallCompletion.GiveAll(effects);
-        Context.Turn.DueAt = Math.Min(effects.NextWake, now + LongestSleep);
+        Context.Runner.DueAt = Math.Min(effects.NextWake, now + LongestSleep);
     }
 
     /// <summary>

@@ -187,7 +187,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     void IPeerEvents.Received(ForwardMessage message, int bytes) =>
         Context.Inbox.AddWaiting(new PeerForward(message), bytes);
 
-    void IPeerEvents.Settled() => Context.Turn.Run(LoopTurn.MostSteps);
+    void IPeerEvents.Settled() => Context.Runner.Run(LoopRunner.MostSteps);
 
     void IPeerEvents.Heard(MemberId peer) => Context.Inbox.PostHeard(peer);
 

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
+using Loom.Platform;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Model;
-using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Rpc;
@@ -17,7 +17,7 @@ namespace Loom.Raft.Host;
 /// </summary>
 /// <remarks>
 /// The loop has a thread of its own (rule N1), but a thread that delivers an event may run a step too
-/// (<see cref="LoopTurn"/>). Only one step runs at a time.
+/// (<see cref="LoopRunner"/>). Only one step runs at a time.
 /// </remarks>
 internal sealed class ReplicaLoop(HostContext context, RunningReplica running, MemberRpc rpc)
 {
@@ -48,16 +48,16 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         running.Snapshots.Start();
         DirectoryWatch files = new(context, running);
         files.Start();
-        LoopTurn turn = context.Turn;
+        LoopRunner runner = context.Runner;
         Step();
-        turn.Open(Step);
+        runner.Open(Step);
         while (!context.IsStopping)
         {
-            dueSince = turn.Sleep(now);
-            turn.RunOwn(StepInTime);
+            dueSince = runner.Sleep(now);
+            runner.RunOwn(StepInTime);
         }
         files.Stop();
-        turn.Close();
+        runner.Close();
         // The stop flag may have been set before the Closing event was taken. That event's step tells each caller what
         // is known about its write, so run one more step (rule P3).
         ReplicaEffects effects = replica.Step(now(), CollectionsMarshal.AsSpan(context.Inbox.TakeAll(spare)));
@@ -73,7 +73,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
 
     /// <summary>
     /// Runs one step of the member's loop: it passes all waiting events to the replica, and carries out the results.
-    /// Any thread may run it, but only one at a time (<see cref="LoopTurn"/>).
+    /// Any thread may run it, but only one at a time (<see cref="LoopRunner"/>).
     /// </summary>
     private void Step()
     {
@@ -90,7 +90,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         context.Writes.IsStepComing =
             effects.Failure is null && running.Log.DurableSequence < running.Log.WriteSequence;
         context.Reads.IsStepComing = replica.IsAskingForReads;
-        context.Turn.DueAt = Math.Min(effects.NextWake, statusAt + 10 * StatusInterval);
+        context.Runner.DueAt = Math.Min(effects.NextWake, statusAt + 10 * StatusInterval);
         NoteStall(now() - began);
     }
 

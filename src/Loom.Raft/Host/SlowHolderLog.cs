@@ -1,7 +1,7 @@
+using Loom.Platform;
 using Loom.Raft.Consensus;
 using Loom.Raft.Consensus.ReadLeases;
 using Loom.Raft.Diagnostics;
-using Loom.Raft.Platform;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;

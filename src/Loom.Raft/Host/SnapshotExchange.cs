@@ -10,7 +10,7 @@ namespace Loom.Raft.Host;
 /// peer that opens a bulk channel, on that connection's thread. It fetches a snapshot on a thread of its own while the
 /// loop needs one. Its requests to the loop go through the inbox.
 /// </summary>
-internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
+internal sealed class SnapshotExchange : ISnapshotOrigin, IReceivingReplica
 {
     private readonly HostContext context;
     private readonly string datacenter;
@@ -133,7 +133,7 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
     void ISnapshotOrigin.Capture(Action<CapturedSnapshot?> captured) =>
         context.Inbox.Post(new CaptureRequested(captured));
 
-    IReadOnlyList<SourceCandidate> ISnapshotNeed.Candidates()
+    IReadOnlyList<SourceCandidate> IReceivingReplica.Candidates()
     {
         // Take the candidates from the connections, because a member with an empty log knows only an old configuration.
         MemberId leader = board.Status.Leader;
@@ -146,13 +146,13 @@ internal sealed class SnapshotExchange : ISnapshotOrigin, ISnapshotNeed
         }
     }
 
-    BulkConnection ISnapshotNeed.Dial(MemberId member) => transport.Bulk.Dial(member);
+    BulkConnection IReceivingReplica.Dial(MemberId member) => transport.Bulk.Dial(member);
 
-    void ISnapshotNeed.HangUp() => transport.Bulk.HangUp();
+    void IReceivingReplica.HangUp() => transport.Bulk.HangUp();
 
-    IStateInstallation ISnapshotNeed.BeginInstall(SnapshotManifest manifest, LoadMemory memory) =>
+    IStateInstallation IReceivingReplica.BeginInstall(SnapshotManifest manifest, LoadMemory memory) =>
         machine.BeginInstall(manifest.At, manifest.Header, memory);
 
-    void ISnapshotNeed.Collected(SnapshotManifest manifest, IStateInstallation installation) =>
+    void IReceivingReplica.Collected(SnapshotManifest manifest, IStateInstallation installation) =>
         context.Inbox.Post(new SnapshotCollected(manifest, installation));
 }

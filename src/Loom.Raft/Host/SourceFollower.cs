@@ -1,8 +1,8 @@
 using System.Net.Sockets;
+using Loom.Platform;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Model;
 using Loom.Raft.Observers;
-using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
 using Microsoft.Extensions.Logging;
@@ -231,7 +231,7 @@ internal sealed class SourceFollower
         obstacle = null;
         isBetweenHistories = true;
         Dialler.Follow(next);
-        context.Turn.Bring(new HistoryLeft());
+        context.Runner.Bring(new HistoryLeft());
         context.Log.LogWarning(
             RaftEvents.HistoryLeft,
             "{Reason}. This observer copies the data anew, and its watches, locks and claims end",
@@ -318,7 +318,7 @@ internal sealed class SourceFollower
     {
         while (happened is FeedBatch && fed.WaitingBytes > MostWaitingBytes && !Stopped.Wait(5)) { }
 
-        context.Turn.Bring(happened);
+        context.Runner.Bring(happened);
         ObjectDisposedException.ThrowIf(Stopped.IsSet, this);
     }
 

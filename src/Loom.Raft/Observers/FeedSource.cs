@@ -107,7 +107,7 @@ internal sealed class FeedSource
     /// Receives from all observers, sends them what is due, and tells the poller which sockets to wait for. Returns
     /// when it must be called again, in nanoseconds.
     /// </summary>
-    public long Turn(SocketPoller poller)
+    public long Step(SocketPoller poller)
     {
         long now = Now();
 

@@ -1,6 +1,6 @@
+using Loom.Platform;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Model;
-using Loom.Raft.Platform;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Observers;

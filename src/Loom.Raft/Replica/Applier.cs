@@ -210,7 +210,9 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
             }
 
             bool wantsResult =
-                local < work.Local.Count && work.Local[local] is { WantsResult: true } mine && mine.Position == i;
+                local < work.Local.Count
+                && work.Local[local] is { WantsResult: true } proposal
+                && proposal.Position == i;
             Decide(starts[i], entry, wantsResult);
         }
 
@@ -480,14 +482,14 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     {
         Entry last = work.Entries[^1];
         AppliedTerm = last.Term;
-        LocalOutcome[] mine = work.Local.Count == 0 ? [] : new LocalOutcome[work.Local.Count];
-        for (int i = 0; i < mine.Length; i++)
+        LocalOutcome[] outcomes = work.Local.Count == 0 ? [] : new LocalOutcome[work.Local.Count];
+        for (int i = 0; i < outcomes.Length; i++)
         {
             int position = work.Local[i].Position;
             Entry entry = work.Entries[position];
             ReadOnlySpan<Decided> decisions = DecisionsOf(position);
             ref readonly Decided decision = ref decisions[0];
-            mine[i] = new LocalOutcome(
+            outcomes[i] = new LocalOutcome(
                 entry.Index,
                 entry.Term,
                 entry.Kind,
@@ -507,7 +509,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         Array.Clear(results, 0, starts[^1]);
         StateMark[] passed = [.. marks];
         marks.Clear();
-        return new AppliedBatch(last.Index, last.Term, last.ClusterTime, ApplyHash, mine, passed);
+        return new AppliedBatch(last.Index, last.Term, last.ClusterTime, ApplyHash, outcomes, passed);
     }
 
     /// <summary>

@@ -119,7 +119,7 @@ internal sealed class MembershipRequests(
         for (int i = callers.Count - 1; i >= 0; i--)
         {
             Pending pending = callers[i];
-            pending.Outcome ??= core.Role == RaftRole.Leader ? DecideHere(now, pending) : Ask(now, pending);
+            pending.Outcome ??= core.Role == RaftRole.Leader ? DecideHere(now, pending) : Forward(now, pending);
             if (EndOf(now, pending) is { } end)
             {
                 callers.RemoveAt(i);
@@ -260,7 +260,7 @@ internal sealed class MembershipRequests(
     /// Forwards a request to change the members to a new leader, or again after an election timeout without a response.
     /// It always returns null, because the outcome comes later as a message.
     /// </summary>
-    private MembershipOutcome? Ask(long now, Pending pending)
+    private MembershipOutcome? Forward(long now, Pending pending)
     {
         if (!core.Leader.IsNone && (pending.AskedIn != core.Term || now >= pending.AskAgainAt))
         {

@@ -10,7 +10,7 @@ namespace Loom.Raft.Snapshots;
 /// <see cref="SnapshotReceiver"/> calls it.
 /// </summary>
 internal sealed class SnapshotDownload(
-    ISnapshotNeed need,
+    IReceivingReplica replica,
     FetchLimits limits,
     SourceChoice choice,
     Func<long> now,
@@ -37,8 +37,8 @@ internal sealed class SnapshotDownload(
 
     /// <summary>Requests a snapshot on this connection, or resumes the current one, and receives it.</summary>
     /// <returns>The complete snapshot, verified and durable. It is null if the source refused, or if
-    /// <paramref name="isOff"/> says that the snapshot is no longer needed.</returns>
-    public InboundSnapshot? Ask(BulkConnection connection, MemberId source, long minIndex, Func<bool> isOff)
+    /// <paramref name="isCancelled"/> says that the snapshot is no longer needed.</returns>
+    public InboundSnapshot? Request(BulkConnection connection, MemberId source, long minIndex, Func<bool> isCancelled)
     {
         SnapshotRequest request = new(minIndex, inbound?.Manifest.Id ?? 0, Position);
         TransferCodec.Encode(connection.Begin(), request);
@@ -50,7 +50,11 @@ internal sealed class SnapshotDownload(
                 TakeRefusal(source, TransferCodec.DecodeRefusal(body.Span));
                 return null;
             case FrameKind.SnapshotOffer:
-                return Receive(connection, TakeOffer(source, minIndex, TransferCodec.DecodeOffer(body.Span)), isOff);
+                return Receive(
+                    connection,
+                    TakeOffer(source, minIndex, TransferCodec.DecodeOffer(body.Span)),
+                    isCancelled
+                );
             default:
                 throw Unexpected(kind);
         }
@@ -91,9 +95,9 @@ internal sealed class SnapshotDownload(
                 ? inbound
                 : throw new WireException("another snapshot where one was to be resumed");
         }
-        SnapshotManifest manifest = Judged(source, minIndex, offer);
+        SnapshotManifest manifest = ReadManifest(source, minIndex, offer);
         IStateInstallation? installation = null;
-        InstallationException.Guard(() => installation = need.BeginInstall(manifest, offer.Memory));
+        InstallationException.Guard(() => installation = replica.BeginInstall(manifest, offer.Memory));
         inbound = new InboundSnapshot(source, manifest, installation!, offer.EstimatedBytes);
         log.LogInformation(
             RaftEvents.SnapshotOffered,
@@ -105,7 +109,7 @@ internal sealed class SnapshotDownload(
         return inbound;
     }
 
-    private SnapshotManifest Judged(MemberId source, long minIndex, SnapshotOffer offer)
+    private SnapshotManifest ReadManifest(MemberId source, long minIndex, SnapshotOffer offer)
     {
         SnapshotManifest manifest;
         try
@@ -116,10 +120,10 @@ internal sealed class SnapshotDownload(
         {
             throw new WireException(e.Message);
         }
-        if (manifest.ClusterId != need.ClusterId)
+        if (manifest.ClusterId != replica.ClusterId)
         {
             throw new WireException(
-                $"a snapshot of cluster {manifest.ClusterId:x}, this member belongs to {need.ClusterId:x}"
+                $"a snapshot of cluster {manifest.ClusterId:x}, this member belongs to {replica.ClusterId:x}"
             );
         }
         if (manifest.Source != source)
@@ -133,28 +137,28 @@ internal sealed class SnapshotDownload(
             );
     }
 
-    private InboundSnapshot? Receive(BulkConnection connection, InboundSnapshot mine, Func<bool> isOff)
+    private InboundSnapshot? Receive(BulkConnection connection, InboundSnapshot snapshot, Func<bool> isCancelled)
     {
-        while (!isOff())
+        while (!isCancelled())
         {
             progress = new SnapshotProgress
             {
-                SourceId = mine.Source,
-                ReceivedBytes = mine.Position.Bytes,
-                EstimatedTotalBytes = Math.Max(mine.EstimatedBytes, mine.Position.Bytes),
+                SourceId = snapshot.Source,
+                ReceivedBytes = snapshot.Position.Bytes,
+                EstimatedTotalBytes = Math.Max(snapshot.EstimatedBytes, snapshot.Position.Bytes),
             };
             (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(limits.MaxChunkBytes);
             switch (kind)
             {
                 case FrameKind.SnapshotChunk:
                     (long number, StateChunk chunk) = TransferCodec.DecodeChunk(body);
-                    mine.Take(number, chunk);
+                    snapshot.Take(number, chunk);
                     break;
                 case FrameKind.SnapshotEnd:
-                    Complete(connection, mine, TransferCodec.DecodeEnd(body.Span));
-                    return mine;
+                    Complete(connection, snapshot, TransferCodec.DecodeEnd(body.Span));
+                    return snapshot;
                 case FrameKind.SnapshotRefusal:
-                    TakeRefusal(mine.Source, TransferCodec.DecodeRefusal(body.Span));
+                    TakeRefusal(snapshot.Source, TransferCodec.DecodeRefusal(body.Span));
                     return null;
                 default:
                     throw Unexpected(kind);
@@ -163,20 +167,20 @@ internal sealed class SnapshotDownload(
         return null;
     }
 
-    private static void Complete(BulkConnection connection, InboundSnapshot mine, SnapshotEnd end)
+    private static void Complete(BulkConnection connection, InboundSnapshot snapshot, SnapshotEnd end)
     {
-        if (!mine.IsWhole(end))
+        if (!snapshot.IsWhole(end))
         {
             throw new InstallationException(
                 RaftException.Corruption(
-                    $"{end.Chunks} chunks were sent and {mine.Position.Chunks} arrived, or not the same"
+                    $"{end.Chunks} chunks were sent and {snapshot.Position.Chunks} arrived, or not the same"
                 )
             );
         }
         _ = connection.Begin();
         connection.Send(FrameKind.SnapshotDone);
         connection.Dispose();
-        mine.Complete();
+        snapshot.Complete();
     }
 
     private static WireException Unexpected(FrameKind kind) => new($"a frame of kind {(byte)kind} in a snapshot");

@@ -19,7 +19,7 @@ namespace Loom.Raft.Snapshots;
 /// </remarks>
 internal sealed class SnapshotReceiver
 {
-    private readonly ISnapshotNeed need;
+    private readonly IReceivingReplica replica;
     private readonly FetchLimits limits;
     private readonly Func<long> now;
     private readonly ILogger log;
@@ -37,14 +37,14 @@ internal sealed class SnapshotReceiver
     private volatile bool stopping;
     private volatile bool isExhausted;
 
-    public SnapshotReceiver(MemberId self, ISnapshotNeed need, FetchLimits limits, Func<long> now, ILogger log)
+    public SnapshotReceiver(MemberId self, IReceivingReplica replica, FetchLimits limits, Func<long> now, ILogger log)
     {
-        this.need = need;
+        this.replica = replica;
         this.limits = limits;
         this.now = now;
         this.log = log;
         choice = new SourceChoice(self);
-        download = new SnapshotDownload(need, limits, choice, now, log);
+        download = new SnapshotDownload(replica, limits, choice, now, log);
     }
 
     /// <summary>The progress of the download, or null if there is none.</summary>
@@ -83,7 +83,7 @@ internal sealed class SnapshotReceiver
         changed.Set();
         if (minIndex is null)
         {
-            need.HangUp();
+            replica.HangUp();
         }
     }
 
@@ -109,7 +109,7 @@ internal sealed class SnapshotReceiver
     {
         stopping = true;
         changed.Set();
-        need.HangUp();
+        replica.HangUp();
     }
 
     /// <summary>
@@ -124,7 +124,7 @@ internal sealed class SnapshotReceiver
                 DisposeSettled();
                 if (Need() is { } minIndex)
                 {
-                    isExhausted = choice.IsExhausted(now(), need.Candidates());
+                    isExhausted = choice.IsExhausted(now(), replica.Candidates());
                     FetchOnce(minIndex);
                 }
                 else
@@ -201,7 +201,7 @@ internal sealed class SnapshotReceiver
     /// Returns whether to abandon the download: the receiver is stopping, no snapshot is needed any more, or a newer
     /// one is needed.
     /// </summary>
-    private bool IsOff()
+    private bool IsCancelled()
     {
         lock (gate)
         {
@@ -218,7 +218,7 @@ internal sealed class SnapshotReceiver
         {
             download.Drop();
         }
-        if ((download.Source ?? choice.Next(now(), need.Candidates())) is not { } source)
+        if ((download.Source ?? choice.Next(now(), replica.Candidates())) is not { } source)
         {
             _ = changed.Wait(limits.Pause);
             return;
@@ -268,7 +268,7 @@ internal sealed class SnapshotReceiver
         }
         tooLarge = why;
         long until = now() + limits.PauseAfter(++refusals);
-        while (!IsOff() && now() is var at && at < until)
+        while (!IsCancelled() && now() is var at && at < until)
         {
             _ = changed.Wait(until - at);
         }
@@ -276,13 +276,13 @@ internal sealed class SnapshotReceiver
 
     private void AskRepeatedly(MemberId source, long minIndex)
     {
-        for (int fruitless = 0; !IsOff(); )
+        for (int fruitless = 0; !IsCancelled(); )
         {
             long before = download.Position.Chunks;
             try
             {
-                using BulkConnection connection = need.Dial(source);
-                if (download.Ask(connection, source, minIndex, IsOff) is { } whole)
+                using BulkConnection connection = replica.Dial(source);
+                if (download.Request(connection, source, minIndex, IsCancelled) is { } whole)
                 {
                     HandOver(whole);
                 }
@@ -290,7 +290,7 @@ internal sealed class SnapshotReceiver
             }
             catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
             {
-                if (IsOff())
+                if (IsCancelled())
                 {
                     return;
                 }
@@ -315,7 +315,7 @@ internal sealed class SnapshotReceiver
                     e.Message
                 );
                 long pause = Math.Min(limits.BackOffMost, limits.BackOffFirst << fruitless);
-                for (long until = now() + pause; !IsOff() && now() is var at && at < until; )
+                for (long until = now() + pause; !IsCancelled() && now() is var at && at < until; )
                 {
                     _ = changed.Wait(until - at);
                 }
@@ -340,6 +340,6 @@ internal sealed class SnapshotReceiver
             whole.Manifest.At.Index,
             whole.Position.Bytes
         );
-        need.Collected(whole.Manifest, installation);
+        replica.Collected(whole.Manifest, installation);
     }
 }

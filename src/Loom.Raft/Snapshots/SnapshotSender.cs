@@ -74,13 +74,13 @@ internal sealed class SnapshotSender(
     /// </summary>
     public void Serve(BulkConnection connection)
     {
-        OutboundSnapshot? mine = null;
+        OutboundSnapshot? snapshot = null;
         bool done = false;
         try
         {
             SnapshotRequest request = ReceiveRequest(connection);
-            SnapshotRefusal? refusal = Admit(connection.Peer, request, out mine);
-            done = mine is null ? Refuse(connection, refusal!) : Give(connection, mine, request);
+            SnapshotRefusal? refusal = Admit(connection.Peer, request, out snapshot);
+            done = snapshot is null ? Refuse(connection, refusal!) : Give(connection, snapshot, request);
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
         {
@@ -88,16 +88,16 @@ internal sealed class SnapshotSender(
                 RaftEvents.SnapshotConnectionEnded,
                 "The snapshot connection of {Peer} ended at {Bytes} bytes: {Reason}",
                 connection.Peer,
-                mine?.Position.Bytes ?? 0,
+                snapshot?.Position.Bytes ?? 0,
                 e.Message
             );
         }
         finally
         {
             connection.Dispose();
-            if (mine is not null)
+            if (snapshot is not null)
             {
-                Leave(mine, done);
+                Leave(snapshot, done);
             }
         }
     }
@@ -133,9 +133,9 @@ internal sealed class SnapshotSender(
     /// Finds the captured snapshot whose transfer the request resumes, or makes room for a new one. Returns the
     /// refusal, or null if the request is admitted.
     /// </summary>
-    private SnapshotRefusal? Admit(MemberId receiver, SnapshotRequest request, out OutboundSnapshot? mine)
+    private SnapshotRefusal? Admit(MemberId receiver, SnapshotRequest request, out OutboundSnapshot? snapshot)
     {
-        mine = null;
+        snapshot = null;
         OutboundSnapshot? given = null;
         lock (gate)
         {
@@ -160,7 +160,7 @@ internal sealed class SnapshotSender(
             }
             if (request.Resume != 0)
             {
-                return Resume(before, request, out mine);
+                return Resume(before, request, out snapshot);
             }
             if (origin.Refuse(request.MinIndex) is { } refusal)
             {
@@ -179,7 +179,7 @@ internal sealed class SnapshotSender(
             {
                 given.Sending = true;
             }
-            outbound.Add(mine = new OutboundSnapshot(receiver, now()));
+            outbound.Add(snapshot = new OutboundSnapshot(receiver, now()));
         }
         if (given is not null)
         {
@@ -188,9 +188,13 @@ internal sealed class SnapshotSender(
         return null;
     }
 
-    private static SnapshotRefusal? Resume(OutboundSnapshot? kept, SnapshotRequest request, out OutboundSnapshot? mine)
+    private static SnapshotRefusal? Resume(
+        OutboundSnapshot? kept,
+        SnapshotRequest request,
+        out OutboundSnapshot? snapshot
+    )
     {
-        mine = null;
+        snapshot = null;
         if (kept?.Captured is not { } captured || captured.Manifest.Id != request.Resume)
         {
             return new SnapshotRefusal(RefusalReason.Unknown, "that snapshot is not kept here any more");
@@ -203,7 +207,7 @@ internal sealed class SnapshotSender(
             );
         }
         kept.Sending = true;
-        mine = kept;
+        snapshot = kept;
         return null;
     }
 
@@ -211,11 +215,11 @@ internal sealed class SnapshotSender(
     /// Captures the state unless the transfer is resumed, and sends it. Returns true when the transfer has succeeded or
     /// was refused, so that the capture is no longer needed.
     /// </summary>
-    private bool Give(BulkConnection connection, OutboundSnapshot mine, SnapshotRequest request)
+    private bool Give(BulkConnection connection, OutboundSnapshot snapshot, SnapshotRequest request)
     {
-        bool resumed = mine.Captured is not null;
-        mine.Captured ??= Capture();
-        if (mine.Captured is not { } captured)
+        bool resumed = snapshot.Captured is not null;
+        snapshot.Captured ??= Capture();
+        if (snapshot.Captured is not { } captured)
         {
             return Refuse(connection, new SnapshotRefusal(RefusalReason.Failed, "the state could not be captured"));
         }
@@ -244,18 +248,18 @@ internal sealed class SnapshotSender(
             "Member {Peer} is given the state of entry {Index}, from byte {From} of about {Bytes}",
             connection.Peer,
             captured.Manifest.At.Index,
-            mine.Position.Bytes,
+            snapshot.Position.Bytes,
             captured.State.EstimatedBytes
         );
         connection.Send(FrameKind.SnapshotOffer);
-        return Stream(connection, mine, captured.State);
+        return Stream(connection, snapshot, captured.State);
     }
 
-    private bool Stream(BulkConnection connection, OutboundSnapshot mine, IStateSnapshot state)
+    private bool Stream(BulkConnection connection, OutboundSnapshot snapshot, IStateSnapshot state)
     {
         while (true)
         {
-            if (now() - mine.Since > limits.Age)
+            if (now() - snapshot.Since > limits.Age)
             {
                 return Refuse(
                     connection,
@@ -265,7 +269,7 @@ internal sealed class SnapshotSender(
             StateChunk? chunk;
             try
             {
-                chunk = state.Read(mine.Position.Cursor, limits.ChunkBytes);
+                chunk = state.Read(snapshot.Position.Cursor, limits.ChunkBytes);
             }
             catch (Exception e)
             {
@@ -275,18 +279,18 @@ internal sealed class SnapshotSender(
             }
             if (chunk is null)
             {
-                return End(connection, mine);
+                return End(connection, snapshot);
             }
-            mine.Advance(chunk);
-            TransferCodec.Encode(connection.Begin(), mine.Position.Chunks, chunk);
+            snapshot.Advance(chunk);
+            TransferCodec.Encode(connection.Begin(), snapshot.Position.Chunks, chunk);
             connection.Send(FrameKind.SnapshotChunk);
             Pause(pace.Spend(now(), chunk.Bytes.Length + chunk.Cursor.Length));
         }
     }
 
-    private bool End(BulkConnection connection, OutboundSnapshot mine)
+    private bool End(BulkConnection connection, OutboundSnapshot snapshot)
     {
-        TransferPosition position = mine.Position;
+        TransferPosition position = snapshot.Position;
         TransferCodec.Encode(connection.Begin(), new SnapshotEnd(position.Chunks, position.Bytes, position.Hash));
         connection.Send(FrameKind.SnapshotEnd);
         // Until the receiver confirms the end, the last chunks may still be lost with the connection.
@@ -301,7 +305,7 @@ internal sealed class SnapshotSender(
             connection.Peer,
             position.Chunks,
             position.Bytes,
-            (now() - mine.Since) / 1e9
+            (now() - snapshot.Since) / 1e9
         );
         return true;
     }
@@ -392,25 +396,27 @@ internal sealed class SnapshotSender(
     /// Cleans up after a connection on which a snapshot was sent has ended. If the transfer is incomplete, this thread
     /// first waits until the receiver's next connection takes the captured state over, or until the capture expires.
     /// </summary>
-    private void Leave(OutboundSnapshot mine, bool done)
+    private void Leave(OutboundSnapshot snapshot, bool done)
     {
         lock (gate)
         {
-            mine.Sending = false;
-            mine.IdleSince = now();
+            snapshot.Sending = false;
+            snapshot.IdleSince = now();
             Monitor.PulseAll(gate);
-            long until = Math.Min(mine.IdleSince + limits.IdleTime, mine.Since + limits.Age);
-            while (!done && !closing && mine.Captured is not null && IsIdle(mine) && now() is var at && at < until)
+            long until = Math.Min(snapshot.IdleSince + limits.IdleTime, snapshot.Since + limits.Age);
+            while (
+                !done && !closing && snapshot.Captured is not null && IsIdle(snapshot) && now() is var at && at < until
+            )
             {
                 Monitor.Wait(gate, (int)Math.Clamp((until - at) / 1_000_000, 1, 1000));
             }
-            if (!IsIdle(mine))
+            if (!IsIdle(snapshot))
             {
                 return;
             }
-            mine.Sending = true;
+            snapshot.Sending = true;
         }
-        Drop(mine);
+        Drop(snapshot);
     }
 
     private bool IsIdle(OutboundSnapshot one) => !one.Sending && outbound.Contains(one);

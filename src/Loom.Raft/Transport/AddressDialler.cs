@@ -33,14 +33,14 @@ internal sealed class AddressDialler(ChannelSettings channels, TlsFiles? tls, Fu
 
         IPEndPoint[]? found = null;
         string problem = "its name was not resolved in time";
-        Thread thread = new(Ask) { IsBackground = true, Name = "loom resolve" };
+        Thread thread = new(Connect) { IsBackground = true, Name = "loom resolve" };
         _ = Interlocked.Increment(ref resolving);
         thread.UnsafeStart();
         for (long until = now() + (2 * channels.HandshakeLimit); !thread.Join(50) && !isClosed && now() < until; ) { }
 
         return found ?? throw new IOException(problem);
 
-        void Ask()
+        void Connect()
         {
             try
             {
@@ -68,7 +68,7 @@ internal sealed class AddressDialler(ChannelSettings channels, TlsFiles? tls, Fu
             _ = PeerDial.Connect([$"http://{at}"], channels.ConnectLimit, made => Adopt(socket = made));
             long deadline = now() + channels.HandshakeLimit;
             wire = PeerTls.Dial(socket!, address, tls, deadline, now);
-            HelloResponse response = ChannelHandshake.Ask(wire, hello, deadline, now);
+            HelloResponse response = ChannelHandshake.SendHello(wire, hello, deadline, now);
             wire.EndHandshake(channels.HandshakeLimit, channels.BulkSilenceLimit);
             return then(new BulkConnection(wire, response.Self.From, channels.HandshakeLimit), response);
         }

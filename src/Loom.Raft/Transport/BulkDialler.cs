@@ -26,7 +26,12 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
         {
             long deadline = context.Now() + settings.HandshakeLimit;
             wire = PeerTls.Dial(socket, at, context.Tls, deadline, context.Now);
-            HelloResponse response = ChannelHandshake.Ask(wire, context.Gate.Hello(id, channel), deadline, context.Now);
+            HelloResponse response = ChannelHandshake.SendHello(
+                wire,
+                context.Gate.Hello(id, channel),
+                deadline,
+                context.Now
+            );
             HelloResponse outcome = context.Gate.OnResponse(id, response);
             if (outcome.Verdict != HelloVerdict.Accepted)
             {

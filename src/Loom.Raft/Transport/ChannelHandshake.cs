@@ -15,7 +15,7 @@ internal static class ChannelHandshake
     public static ReadOnlySpan<byte> Magic => "LOOMPEER"u8;
 
     /// <summary>Sends this side's hello, and returns the response. The dialling side calls it.</summary>
-    public static HelloResponse Ask(ChannelWire wire, PeerHello hello, long deadline, Func<long> now)
+    public static HelloResponse SendHello(ChannelWire wire, PeerHello hello, long deadline, Func<long> now)
     {
         WireWriter writer = new();
         writer.Bytes(Magic);

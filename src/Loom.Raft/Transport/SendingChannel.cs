@@ -313,7 +313,7 @@ internal sealed class SendingChannel : IDisposable
 
     private ChannelWire Greet(ChannelWire wire, long deadline)
     {
-        HelloResponse response = Ask(wire, deadline) with { DialledAt = Place, IsGuess = isElsewhere };
+        HelloResponse response = ExchangeHellos(wire, deadline) with { DialledAt = Place, IsGuess = isElsewhere };
         isThere = response.Self.From == target.Id;
         HelloResponse outcome = context.Gate.OnResponse(peer.Target.Id, response);
         if (outcome.Verdict == HelloVerdict.Forming)
@@ -340,11 +340,11 @@ internal sealed class SendingChannel : IDisposable
     /// Exchanges the hellos. With TLS 1.3, a peer that refuses our certificate says so only after our half of the TLS
     /// handshake, or just disconnects. So an error here is reported as a possible refusal.
     /// </summary>
-    private HelloResponse Ask(ChannelWire wire, long deadline)
+    private HelloResponse ExchangeHellos(ChannelWire wire, long deadline)
     {
         try
         {
-            return ChannelHandshake.Ask(wire, context.Gate.Hello(peer.Target.Id, kind), deadline, context.Now);
+            return ChannelHandshake.SendHello(wire, context.Gate.Hello(peer.Target.Id, kind), deadline, context.Now);
         }
         catch (Exception e) when (wire.IsSecure && e is IOException or SocketException)
         {

@@ -1,7 +1,7 @@
 using System.Net;
 using Loom.AspNetCore.Errors;
+using Loom.Platform;
 using Loom.Platform.Tls;
-using Loom.Raft.Platform;
 using Microsoft.AspNetCore.Connections;
 
 namespace Loom.Server.Hosting;

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Loom.AspNetCore.Doctor;
 using Loom.AspNetCore.Etcd;
 using Loom.Core.Options;
+using Loom.Platform;
 using Loom.Raft;
 using Loom.Raft.Platform;
 using Loom.Server.Configuration;

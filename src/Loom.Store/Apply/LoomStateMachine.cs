@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Store.Audit;
 using Loom.Store.Commands;

@@ -1,5 +1,6 @@
 using Loom.Core.Diagnostics;
 using Loom.Core.Hosting;
+using Loom.Platform;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
@@ -14,10 +15,9 @@ namespace Loom.Store.Hosting;
 internal sealed class ConfigurationStart(StoreStart start, ILogger log)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(5);
 
+    private readonly LogThrottle warnings = new(firstSeconds: 5, longestSeconds: 5);
     private string? said;
-    private long saidAt;
 
     /// <summary>
     /// Connects each configuration source that reads its values from the store to that store, if the store can already
@@ -88,13 +88,12 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
                 ? start.Status?.Raft.Problem ?? "this member has no data yet"
                 : exception.Message;
         start.Store.Awaited = $"The configuration from the store is awaited: {awaited}";
-        if (awaited == said || (said is not null && Environment.TickCount64 - saidAt < Quiet.TotalMilliseconds))
+        if (awaited == said || !warnings.TryTake())
         {
             return;
         }
 
         said = awaited;
-        saidAt = Environment.TickCount64;
         log.LogWarning(
             StoreEvents.ConfigurationAwaited,
             "The configuration from the store is awaited: {Awaited}. The application is not ready until it is there",

@@ -1,5 +1,5 @@
 using Loom.Core.Diagnostics;
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;

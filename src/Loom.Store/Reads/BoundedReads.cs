@@ -1,4 +1,4 @@
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Store.Model;
 
 namespace Loom.Store.Reads;

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Store.Replica;
 

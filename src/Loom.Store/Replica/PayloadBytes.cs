@@ -1,4 +1,4 @@
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Store.Replica;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Loom.Core.Diagnostics;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;
@@ -29,7 +30,7 @@ namespace Loom.Store.Replica;
 /// <item><c>ProposeAsync</c> bounds the response, and lets the write wait for a turn or for stored
 /// values.</item>
 /// <item><see cref="AdmitAsync"/> checks disk space, memory, the quota and the alarms.</item>
-/// <item><see cref="ProposeCheckedAsync"/> has <see cref="Send"/> encode the command and hand it to Raft, and waits
+/// <item><see cref="SendToLogAsync"/> has <see cref="Send"/> encode the command and hand it to Raft, and waits
 /// until this replica has applied it. Raft retries a lost proposal and applies it only once (rule P1). A write that
 /// exceeds its first budget is sent again as a large write (StoreReplica.Work.cs).</item>
 /// </list>
@@ -107,9 +108,9 @@ internal sealed partial class StoreReplica
     ) =>
         isLent
             ? ProposeUnlessPausedAsync(command, write, cancellationToken)
-            : ProposeNowAsync(command, write, cancellationToken);
+            : RunChecksAsync(command, write, cancellationToken);
 
-    private ValueTask<ProposalResult> ProposeNowAsync(
+    private ValueTask<ProposalResult> RunChecksAsync(
         Command command,
         ClientWrite? write,
         CancellationToken cancellationToken
@@ -126,7 +127,7 @@ internal sealed partial class StoreReplica
         Task? turn = Machine.Turns.HoldBack(command, cancellationToken);
         if (turn is not null || ReadsBeforeApply.AreNeeded(command))
         {
-            return ProposeIfReadableAsync(command, write, turn ?? Task.CompletedTask, cancellationToken);
+            return ReadAheadAsync(command, write, turn ?? Task.CompletedTask, cancellationToken);
         }
 
         return AdmitAsync(command, write, cancellationToken);
@@ -138,7 +139,7 @@ internal sealed partial class StoreReplica
     /// stop the applier of every member, so it must fail here and never reach the log (rule S9).
     /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ProposalResult> ProposeIfReadableAsync(
+    private async ValueTask<ProposalResult> ReadAheadAsync(
         Command command,
         ClientWrite? write,
         Task turn,
@@ -170,17 +171,17 @@ internal sealed partial class StoreReplica
         bool fits = cost == 0 || HasSpace(cost + reserve);
         if (fits && Stops(command) == 0)
         {
-            return ProposeCheckedAsync(command, write, cancellationToken);
+            return SendToLogAsync(command, write, cancellationToken);
         }
 
-        return ProposeIfAdmittedAsync(command, write, cost, reserve, cancellationToken);
+        return MakeRoomAsync(command, write, cost, reserve, cancellationToken);
     }
 
     /// <summary>
     /// The slow path of <see cref="AdmitAsync"/>: tries to make room, and checks that an alarm is still active. It
     /// proposes the command if the obstacle has gone, and otherwise throws.
     /// </summary>
-    private async ValueTask<ProposalResult> ProposeIfAdmittedAsync(
+    private async ValueTask<ProposalResult> MakeRoomAsync(
         Command command,
         ClientWrite? write,
         long cost,
@@ -205,7 +206,7 @@ internal sealed partial class StoreReplica
             }
         }
 
-        return await ProposeCheckedAsync(command, write, cancellationToken).ConfigureAwait(false);
+        return await SendToLogAsync(command, write, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -281,7 +282,7 @@ internal sealed partial class StoreReplica
         if (holder != node.Status.MemberId)
         {
             AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.LostWrites, holder, isAutomatic: false));
-            _ = await ProposeCheckedAsync(command, null, cancellationToken).ConfigureAwait(false);
+            _ = await SendToLogAsync(command, null, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -459,7 +460,7 @@ internal sealed partial class StoreReplica
     /// metrics and a trace. If the state machine has refused the command, the refusal is thrown.
     /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ProposalResult> ProposeCheckedAsync(
+    private async ValueTask<ProposalResult> SendToLogAsync(
         Command command,
         ClientWrite? write,
         CancellationToken cancellationToken

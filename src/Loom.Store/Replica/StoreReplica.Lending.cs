@@ -51,7 +51,7 @@ internal sealed partial class StoreReplica
     {
         await WaitWhilePausedAsync(cancellationToken).ConfigureAwait(false);
         ThrowIfClosed();
-        ProposalResult result = await ProposeNowAsync(command, write, cancellationToken).ConfigureAwait(false);
+        ProposalResult result = await RunChecksAsync(command, write, cancellationToken).ConfigureAwait(false);
         await WaitWhilePausedAsync(cancellationToken).ConfigureAwait(false);
         return result;
     }

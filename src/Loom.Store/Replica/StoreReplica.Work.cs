@@ -32,7 +32,7 @@ internal sealed partial class StoreReplica
             {
                 // An expiry, because a revoke could hit a new lease that has got the same id meanwhile.
                 LeaseExpireCommand step = new(node.Status.Term, [id]) { LargeTries = 1 };
-                _ = await ProposeCheckedAsync(step, null, cancellationToken).ConfigureAwait(false);
+                _ = await SendToLogAsync(step, null, cancellationToken).ConfigureAwait(false);
             }
 
             // The leader may have proposed the last step, or all of them.
@@ -104,7 +104,7 @@ internal sealed partial class StoreReplica
                 : NodeErrors.WriteTooExpensive(maintenance.WriteBudget.Bytes);
         }
 
-        return await ProposeCheckedAsync(command with { LargeTries = command.LargeTries + 1 }, null, cancellationToken)
+        return await SendToLogAsync(command with { LargeTries = command.LargeTries + 1 }, null, cancellationToken)
             .ConfigureAwait(false);
     }
 

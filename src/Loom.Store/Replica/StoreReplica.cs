@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Loom.Core.Diagnostics;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
@@ -86,7 +87,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             node,
             machine,
             options,
-            (command, token) => ProposeCheckedAsync(command, null, token),
+            (command, token) => SendToLogAsync(command, null, token),
             ProposeAsync,
             Subscriptions,
             freeDiskBytes,

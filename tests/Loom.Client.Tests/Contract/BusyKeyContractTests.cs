@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -1,4 +1,4 @@
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.TestNodes;
 using Loom.TestSupport;

@@ -3,6 +3,8 @@ using NUnit.Framework;
 
 namespace Loom.Core.Tests.Queries;
 
+#pragma warning disable CA1304, CA1311 // The store evaluates these lambdas, and users write them this way.
+
 /// <summary>Goal: a query reads little where an index or the key allows it. <see cref="DifferentialTests"/> checks the answers.</summary>
 [OnEachStore]
 internal sealed class PlanTests

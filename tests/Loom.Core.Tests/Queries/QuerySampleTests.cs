@@ -4,6 +4,8 @@ using NUnit.Framework;
 
 namespace Loom.Core.Tests.Queries.Samples;
 
+#pragma warning disable IDE0008 // The page shows this code as its readers would write it.
+
 // sample: query-order
 public enum Status
 {

@@ -6,6 +6,8 @@ using NUnit.Framework;
 
 namespace Loom.Core.Tests.Queries;
 
+#pragma warning disable CA1305 // The store evaluates these lambdas, and users write them this way.
+
 /// <summary>Goal: each part of a query is translated or refused by name, and its few differences from C# are the promised ones.</summary>
 [OnEachStore]
 internal sealed class TranslationTests

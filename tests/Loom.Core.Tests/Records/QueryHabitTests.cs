@@ -109,7 +109,7 @@ internal sealed class QueryHabitTests
         LoomMap<int, Loan> loans = store.Map<int, Loan>("loans");
         Assert.That(
             () => loans.AddIndex("hint", loan => loan.Hint),
-            Throws.TypeOf<NotSupportedException>().With.Message.Contains("Hint is no stored member")
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("Hint is no stored property")
         );
         Assert.That(await loans.CountAsync(), Is.Zero);
     }

@@ -121,7 +121,7 @@ internal sealed partial class SelectorTests
         Refuse(x => x.At < DateTimeOffset.Now, "'DateTimeOffset.Now' is not part of the record");
         Refuse(x => x.At.LocalDateTime.Date, "cannot compute record.At.LocalDateTime");
         Refuse(x => x.Text.ToLower(System.Globalization.CultureInfo.CurrentCulture), "cannot compute");
-        Refuse(x => x.Twice, "Twice is no stored member");
+        Refuse(x => x.Twice, "Twice is no stored property");
         Refuse(x => ~x.Count, "cannot compute");
         Assert.That(
             () => new LoomMap<int, User>(store, "m", LoomSerializer.MessagePack<User>()).AddIndex("x", x => x.Age),

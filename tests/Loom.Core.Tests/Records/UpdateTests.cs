@@ -1,5 +1,5 @@
-using Loom.Core.Model;
 using Loom.Core.Records;
+using Loom.Core.Runtime;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -78,7 +78,7 @@ internal sealed class RefactoringTests
             {
                 RestartDelay = TimeSpan.FromMilliseconds(10),
                 MaxRestartDelay = TimeSpan.FromMilliseconds(10),
-                IgnoresUnknownMembers = ignoresUnknown,
+                IgnoresUnknownProperties = ignoresUnknown,
             };
 
         private bool IsFed() => acknowledged.All(target.Contains);
@@ -86,7 +86,7 @@ internal sealed class RefactoringTests
         private bool AsksForOption() =>
             test.Store.Local()
                 .Get<string>("loom/subscriptions/m/feed/.state")
-                ?.Contains(nameof(SubscriptionOptions.IgnoresUnknownMembers), StringComparison.Ordinal) == true;
+                ?.Contains(nameof(SubscriptionOptions.IgnoresUnknownProperties), StringComparison.Ordinal) == true;
 
         /// <summary>No process is left that knows all stored members, so the subscription waits until it is told to go on.</summary>
         private async Task FollowAdviceAsync(IServer server)

@@ -100,7 +100,7 @@ internal sealed class TwoReleasesTests
         await partial.PutAsync(1, new("Anne"));
         await Assert.ThatAsync(
             () => partial.PutAsync(2, new("Bob")),
-            IsOutdated.And.Message.Contains("Add the member to Named")
+            IsOutdated.And.Message.Contains("Add the property to Named")
         );
         await Assert.ThatAsync(() => partial.InsertAsync(2, new("Bob")), IsOutdated);
         await Assert.ThatAsync(() => partial.UpdateAsync(2, _ => new("Bob")), IsOutdated);

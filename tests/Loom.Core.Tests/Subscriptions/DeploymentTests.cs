@@ -125,7 +125,7 @@ internal sealed class DeploymentTests : IAsyncDisposable
         }
 
         SubscriptionOptions options = Mirror<object>.Options();
-        options.IgnoresUnknownMembers = true;
+        options.IgnoresUnknownProperties = true;
         await using (Run(Map<Post>(), options))
         {
             await RowsAsync(new Post("a"));
@@ -145,11 +145,11 @@ internal sealed class DeploymentTests : IAsyncDisposable
         await Map<Shapes.Was<decimal>>().PutAsync(1, new(3));
         await using (Run(Map<Shapes.Of<int>>()))
         {
-            await ErrorAsync("set SubscriptionOptions.IgnoresUnknownMembers");
+            await ErrorAsync("set SubscriptionOptions.IgnoresUnknownProperties");
         }
 
         SubscriptionOptions options = Mirror<object>.Options();
-        options.IgnoresUnknownMembers = true;
+        options.IgnoresUnknownProperties = true;
         await using IAsyncDisposable next = isRolledBack
             ? Run(Map<Shapes.Of<int>>(), options)
             : Run(Map<Shapes.Was<decimal>>());
@@ -163,7 +163,7 @@ internal sealed class DeploymentTests : IAsyncDisposable
 
     [Test]
     public async Task A_class_with_only_some_members_continues_after_either_declaration(
-        [Values("IgnoresUnknownMembers", "LoomRemoved")] string advice,
+        [Values("IgnoresUnknownProperties", "LoomRemoved")] string advice,
         [Values] bool isMessagePack
     )
     {
@@ -174,7 +174,7 @@ internal sealed class DeploymentTests : IAsyncDisposable
         }
 
         SubscriptionOptions options = Mirror<object>.Options();
-        options.IgnoresUnknownMembers = true;
+        options.IgnoresUnknownProperties = true;
         bool isRemoved = advice == "LoomRemoved";
         await using IAsyncDisposable declared = isRemoved ? Run(Open<WithoutLanguage>()) : Run(Open<Post>(), options);
 

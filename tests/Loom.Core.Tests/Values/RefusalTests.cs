@@ -101,7 +101,7 @@ public sealed partial class RefusalTests
     [Test]
     [Needs(Need.OwnStore)]
     public void A_property_of_a_collection() =>
-        RequireRefusal(new Page { Total = 9 }, "Page.Total", "Keep the collection in a member");
+        RequireRefusal(new Page { Total = 9 }, "Page.Total", "Keep the collection in a property");
 
     [Test]
     [Needs(Need.OwnStore)]

@@ -241,7 +241,7 @@ public sealed class UnfinishedStepTests
 
     private static Task RefundAsync(WorkflowContext job) => job.StepAsync("refund", _ => throw new IOException("503"));
 
-    private static Task RaceAsync(WorkflowContext job) =>
+    private static Task<RaceWinner> RaceAsync(WorkflowContext job) =>
         job.RaceAsync("r", () => RefundAsync(job), () => job.DelayAsync("limit", FromHours(1)));
 
     /// <summary>Returns the keys that the alert counts.</summary>

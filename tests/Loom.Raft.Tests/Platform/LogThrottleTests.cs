@@ -1,4 +1,4 @@
-using Loom.Raft.Platform;
+using Loom.Platform;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Platform;

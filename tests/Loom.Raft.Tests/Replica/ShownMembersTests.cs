@@ -1,7 +1,6 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Consensus.Membership;
 using Loom.Raft.Model;
-using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using NUnit.Framework;
 

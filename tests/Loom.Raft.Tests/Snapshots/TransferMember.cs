@@ -10,7 +10,7 @@ using NUnit.Framework;
 namespace Loom.Raft.Tests.Snapshots;
 
 /// <summary>A member without a replica: real sockets and threads, a source of a given state, and a fetcher.</summary>
-internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposable
+internal sealed class TransferMember : ISnapshotOrigin, IReceivingReplica, IDisposable
 {
     public const long Index = 1000;
 

@@ -224,7 +224,7 @@ public sealed class ChannelTests
             {
                 Name = $"\u001b[2J\n{i}{new string('x', 4000)}",
             };
-            HelloResponse response = ChannelHandshake.Ask(
+            HelloResponse response = ChannelHandshake.SendHello(
                 ChannelWire.Cleartext(stranger),
                 hello,
                 MonotonicClock.Nanoseconds + 60_000_000_000,
@@ -249,7 +249,7 @@ public sealed class ChannelTests
             PeerHello hello = new OpenGate(East).Hello(West, ChannelKind.Control) with { Name = OpenGate.Poison };
             Assert.That(
                 () =>
-                    ChannelHandshake.Ask(
+                    ChannelHandshake.SendHello(
                         ChannelWire.Cleartext(stranger),
                         hello,
                         MonotonicClock.Nanoseconds + 60_000_000_000,

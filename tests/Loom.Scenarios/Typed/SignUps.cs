@@ -2,6 +2,8 @@ using Loom.Core.Records;
 
 namespace Loom.Scenarios.Typed;
 
+#pragma warning disable CA1862 // The store evaluates these lambdas, and users write them this way.
+
 /// <summary>A record of <see cref="SignUps"/>. Two users have the same address if and only if they have the same number.</summary>
 internal sealed record User(int Number, string Address, int City)
 {

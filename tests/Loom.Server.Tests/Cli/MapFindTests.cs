@@ -10,6 +10,8 @@ using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
+#pragma warning disable CA1862 // The store evaluates these lambdas, and users write them this way.
+
 /// <summary>Goal: <c>loom map find</c> gives the answers of the application, by its indexes, and says what it cannot know.</summary>
 [TestFixture]
 internal sealed class MapFindTests : WithMaps

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Jobs;
 using Loom.TestNodes;
 using Loom.TestSupport;

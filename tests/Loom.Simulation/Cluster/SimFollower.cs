@@ -33,7 +33,7 @@ internal sealed class SimFollower(LoomStateMachine machine, WatchChecker checker
     public void Release(long bytes) { }
 
     /// <summary>After a batch was applied.</summary>
-    public void Turn()
+    public void Step()
     {
         if (!isSlow || Draw(3) == 0)
         {

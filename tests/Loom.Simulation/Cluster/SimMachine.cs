@@ -69,7 +69,7 @@ internal sealed class SimMachine : IReplicatedStateMachine, IDisposable
 
         foreach (SimFollower follower in followers)
         {
-            follower.Turn();
+            follower.Step();
         }
     }
 

@@ -1,6 +1,5 @@
 using Loom.Core.Model;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
 using Loom.TestSupport;
@@ -119,7 +118,10 @@ internal static class GoldenCombinations
         log.Add(IndexOperation.Define(Map, index));
         log.Add(Put("m/r/1", "{}"));
         foreach (
-            (var ofDefault, var ofOwn) in requirements.SelectMany(_ => requirements, (first, second) => (first, second))
+            (ReadOnlyMemory<byte> ofDefault, ReadOnlyMemory<byte> ofOwn) in requirements.SelectMany(
+                _ => requirements,
+                (first, second) => (first, second)
+            )
         )
         {
             int id = log.Entries.Count;

@@ -1,7 +1,5 @@
 using Loom.Core.Model;
-using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.Store.State;
 using static Loom.Store.Tests.Golden.GoldenLog;
 

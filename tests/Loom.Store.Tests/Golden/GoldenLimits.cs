@@ -1,8 +1,6 @@
 using Loom.Core.Model;
-using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
-using Loom.Store.Mvcc;
 using Loom.Store.State;
 using Loom.TestSupport;
 using static Loom.Store.Tests.Golden.GoldenLog;
@@ -386,5 +384,5 @@ internal static class GoldenLimits
         log.Add(new LeaseGrantCommand(4, Lease.MaxSeconds));
     }
 
-    private static Command Write(PutOperation put) => new PutCommand(put);
+    private static PutCommand Write(PutOperation put) => new(put);
 }

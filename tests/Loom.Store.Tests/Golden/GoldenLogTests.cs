@@ -60,7 +60,7 @@ internal sealed partial class GoldenLogTests
         [
             .. Directory
                 .EnumerateFiles(Path.Combine(sources, "Loom.Store", "Rules"))
-                .Append(Path.Combine(sources, "Loom.Core", "Model", "OperationChecks.cs"))
+                .Append(Path.Combine(sources, "Loom.Core", "Model", "Operations", "OperationChecks.cs"))
                 .SelectMany(file => ErrorCodes().Matches(File.ReadAllText(file)))
                 .Select(match => match.Value),
         ];

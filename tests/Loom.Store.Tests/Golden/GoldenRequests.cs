@@ -1,8 +1,6 @@
 using System.Text;
 using Loom.Core.Model;
-using Loom.Raft;
 using Loom.Store.Commands;
-using Loom.Store.Model;
 using Loom.TestSupport;
 using static Loom.Store.Tests.Golden.GoldenLog;
 
@@ -448,7 +446,7 @@ internal static class GoldenRequests
         Array.ForEach(setup, log.Add);
         PermissionKind?[] kinds = [null, PermissionKind.Read, PermissionKind.Write, PermissionKind.ReadWrite];
         foreach (
-            var rights in from ofMap in kinds
+            (PermissionKind?, KeyRange)[] rights in from ofMap in kinds
             from ofRecords in kinds
             select new[] { (ofMap, Map.Whole), (ofRecords, Map.Records) }
         )

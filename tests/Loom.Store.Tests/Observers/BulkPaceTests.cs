@@ -127,7 +127,7 @@ internal sealed class BulkPaceTests
     }
 
     /// <summary>It takes a new object for the map, because one that has written can get no further index.</summary>
-    private static Task BuildIndexAsync(ILoomStore store, string map) =>
+    private static Task<long> BuildIndexAsync(ILoomStore store, string map) =>
         store.Map<int, Item>(map).AddIndex("count", item => item.Count).RebuildAsync();
 
     private static IEnumerable<Item> Items(int count) => Enumerable.Range(0, count).Select(id => new Item(id, 0));

@@ -25,7 +25,7 @@ internal sealed class RawObserver : IDisposable
             TokenHash = InitialConfiguration.TokenHash(new LoomOptions().ClusterToken),
             From = new MemberId(7),
         };
-        HelloResponse response = ChannelHandshake.Ask(wire, hello, Minute, static () => 0);
+        HelloResponse response = ChannelHandshake.SendHello(wire, hello, Minute, static () => 0);
         Connection = new BulkConnection(wire, source.Id, Minute);
         if (response.Verdict != HelloVerdict.Accepted)
         {

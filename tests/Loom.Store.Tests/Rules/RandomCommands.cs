@@ -1,6 +1,5 @@
 using System.Text;
 using Loom.Core.Model;
-using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Model;

@@ -6,6 +6,8 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Rules;
 
+#pragma warning disable CA1310 // The store evaluates these lambdas, and users write them this way.
+
 /// <summary>Any caller may send the step of a query, so the store must check its form, its rights and its cost (rule X9).</summary>
 internal sealed class ScanStepTests
 {
@@ -308,7 +310,7 @@ internal sealed class ScanStepTests
     }
 
     /// <summary>Gives each of three owners ten records.</summary>
-    private static Task FillAsync(LoomStore store) =>
+    private static Task<long> FillAsync(LoomStore store) =>
         MapOf(store, hasIndex: true)
             .LoadAsync(Enumerable.Range(0, 30).Select(i => new Item($"{i / 10}.{i % 10}", i % 10)), item =>
                 (item.Name[0] - '0', item.Count)

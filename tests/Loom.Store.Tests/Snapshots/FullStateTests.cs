@@ -1,6 +1,4 @@
 using Loom.Core.Model;
-using Loom.Raft;
-using Loom.Raft.Model;
 using Loom.Raft.Sessions;
 using Loom.Raft.Snapshots;
 using Loom.Store.Mvcc;

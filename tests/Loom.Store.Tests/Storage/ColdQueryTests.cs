@@ -4,6 +4,8 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
 
+#pragma warning disable CA1866 // The store evaluates these lambdas, and users write them this way.
+
 /// <summary>
 /// A query reads records that have left the memory in three ways: neighbors through one window, scattered ones from the
 /// cache of the file system, and else many at a time from the disk (<see cref="VerifiedReads.ReadEach"/>).
@@ -94,7 +96,7 @@ internal sealed class ColdQueryTests
         disk.BeforeRead = isCached ? null : () => Interlocked.Increment(ref diskReads);
     }
 
-    private Task PutAsync(IEnumerable<int> keys, Func<int, int> lengthOf) =>
+    private Task<Revision> PutAsync(IEnumerable<int> keys, Func<int, int> lengthOf) =>
         store.CommitAsync(t =>
         {
             foreach (int key in keys)

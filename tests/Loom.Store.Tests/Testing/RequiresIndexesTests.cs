@@ -4,6 +4,8 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Testing;
 
+#pragma warning disable CA1862 // The store evaluates these lambdas, and users write them this way.
+
 /// <summary>Goal: a test with a few records finds each query that lacks an index, and the advised line fixes it.</summary>
 internal sealed class RequiresIndexesTests
 {

@@ -33,7 +33,7 @@ internal sealed class MapTests : BrowserTest
         await Link("customers").ClickAsync();
         await Expect(Rows("Shape", "Language")).ToContainTextAsync("String, default \"en\"");
         await Expect(Rows("Indexes", "email")).ToContainTextAsync("unique");
-        await Expect(Rows("Subscriptions")).ToContainTextAsync("the member 'Language'");
+        await Expect(Rows("Subscriptions")).ToContainTextAsync("the property 'Language'");
         await Expect(Rows("Updates")).ToContainTextAsync("fillfailed1 of 2");
         await CheckAsync();
 

@@ -1,4 +1,4 @@
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.AspNetCore.Etcd.Admission;
 

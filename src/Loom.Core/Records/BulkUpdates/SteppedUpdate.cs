@@ -1,5 +1,5 @@
-using Loom.Core.Locks;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Core.Records;
 

@@ -1,3 +1,5 @@
+using Loom.Core.Transactions;
+
 namespace Loom.Core.Records;
 
 /// <summary>

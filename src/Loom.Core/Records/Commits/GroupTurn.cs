@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Core.Transactions;
 
 namespace Loom.Core.Records;

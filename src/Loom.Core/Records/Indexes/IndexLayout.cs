@@ -33,7 +33,7 @@ internal sealed class IndexLayout(
     {
         IndexValues values = new(SelectorRun.On(KeyText.Bytes(id), json, checks).ValuesOf(definition.Selector));
         return values.IsUnknown
-            ? throw new FormatException($"The JSON lacks a member of {definition.Selector}.")
+            ? throw new FormatException($"The JSON lacks a property of {definition.Selector}.")
             : values;
     }
 

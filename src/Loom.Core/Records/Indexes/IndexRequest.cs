@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Core.Records;
 

@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Transactions;
 
 namespace Loom.Core.Records;
 

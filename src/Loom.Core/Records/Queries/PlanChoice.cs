@@ -1,3 +1,5 @@
+using Loom.Core.Transactions;
+
 namespace Loom.Core.Records;
 
 /// <summary>Chooses the plan for a query. A wrong choice costs time, but never changes the answer.</summary>

@@ -20,7 +20,7 @@ internal sealed class MessagePackValues<T>(
     public override string IgnoreAttribute => "[IgnoreDataMember]";
 
     public override string FixOfMember =>
-        "MessagePack sets only public members. Give it a public getter, and a public setter or a parameter in the constructor, which must not change the value. Or use the default JSON, which stores private members too.";
+        "MessagePack sets only public properties. Give it a public getter, and a public setter or a parameter in the constructor, which must not change the value. Or use the default JSON, which stores private properties too.";
 
     public override string FixOfDerived(string baseType, string derived) =>
         $"Make {baseType} abstract, and mark it with MessagePack's [Union(0, typeof({derived}))].";

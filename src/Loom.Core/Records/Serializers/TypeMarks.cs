@@ -90,7 +90,7 @@ internal sealed class TypeMarks(JsonMemberNames root)
         )
         {
             throw new JsonException(
-                $"It has the derived type {KeyText.Show(derived)}, which {TypeFacts.NameOf(type.Type.Type)} of this process lacks. This class can replace it only after a delete. A class that needs only the base's members can say so with a string property that has [JsonPropertyName(\"$type\")]."
+                $"It has the derived type {KeyText.Show(derived)}, which {TypeFacts.NameOf(type.Type.Type)} of this process lacks. This class can replace it only after a delete. A class that needs only the base's properties can say so with a string property that has [JsonPropertyName(\"$type\")]."
             );
         }
     }

@@ -68,7 +68,7 @@ internal static class ClrValues
             ),
             _ when IsSingle(value.GetType()) => ToScalar(IdConversion.Of(value.GetType()).ToValue(value)),
             _ => throw new NotSupportedException(
-                $"A {TypeFacts.NameOf(value.GetType())} is no single value, so compare its members."
+                $"A {TypeFacts.NameOf(value.GetType())} is no single value, so compare its properties."
             ),
         };
 

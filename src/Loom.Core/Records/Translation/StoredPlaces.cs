@@ -66,7 +66,7 @@ internal sealed class StoredPlaces
             return IdConversion.Of(place.Type).Property is { } property
                 ? Read(Member(place, property.Name, property))
                 : throw new NotSupportedException(
-                    $"{place.Type.Name} is stored as an object, so select the member that holds its value."
+                    $"{place.Type.Name} is stored as an object, so select the property that holds its value."
                 );
         }
 
@@ -118,7 +118,7 @@ internal sealed class StoredPlaces
         )
         {
             throw new NotSupportedException(
-                $"{TypeFacts.NameOf(contract.Type)}.{name} is no stored member. If it is computed, write its formula in the lambda."
+                $"{TypeFacts.NameOf(contract.Type)}.{name} is no stored property. If it is computed, write its formula in the lambda."
             );
         }
 

@@ -184,7 +184,7 @@ internal sealed partial class TermTranslator
         if (!ClrValues.IsSingle(item.Type))
         {
             throw new NotSupportedException(
-                $"{Lambdas.Show(item)} is no single value such as a number or a string, so use Any with its members."
+                $"{Lambdas.Show(item)} is no single value such as a number or a string, so use Any with its properties."
             );
         }
 

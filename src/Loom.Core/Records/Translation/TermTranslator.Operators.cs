@@ -148,7 +148,7 @@ internal sealed partial class TermTranslator
                 : binary.Method is not null || binary.Left.Type.IsValueType
                     ? AreEqual(binary, binary.Left, binary.Right)
                 : throw new NotSupportedException(
-                    $"{Lambdas.Show(binary)} compares references, and no stored object is the same as another. Compare their members."
+                    $"{Lambdas.Show(binary)} compares references, and no stored object is the same as another. Compare their properties."
                 );
             return binary.NodeType == ExpressionType.Equal ? equal : Logic.Not(equal);
         }

@@ -93,7 +93,7 @@ internal sealed partial class TermTranslator
         Operand operand = OperandOf(expression);
         return operand is JsonOperand stored && !ClrValues.IsSingle(stored.Type)
             ? throw new NotSupportedException(
-                $"{Lambdas.Show(expression)} is no single value such as a number or a string, so use its members."
+                $"{Lambdas.Show(expression)} is no single value such as a number or a string, so use its properties."
             )
             : ValueOf(operand);
     }

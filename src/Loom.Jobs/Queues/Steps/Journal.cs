@@ -21,7 +21,7 @@ namespace Loom.Jobs;
 /// </remarks>
 internal sealed class Journal(HeldJob held, StepEntries entries, int version)
 {
-    private readonly JobKeys.Family steps = held.Keys.StepsOf(held.Record);
+    private readonly JobKeys.Folder steps = held.Keys.StepsOf(held.Record);
 
     // The positions of the results that are being written. No later result may be delivered before them (rule J12).
     private readonly SortedSet<StepOrder> writing = [];

@@ -19,7 +19,7 @@ namespace Loom.Jobs;
 /// </param>
 internal sealed class LateStepEnd(HeldJob held, StepRecord entry, bool isCounted)
 {
-    private readonly JobKeys.Family steps = held.Keys.StepsOf(held.Record);
+    private readonly JobKeys.Folder steps = held.Keys.StepsOf(held.Record);
 
     /// <summary>Sends the entry together with the step's own writes.</summary>
     /// <exception cref="FenceLostException">The result comes too late. Nothing was applied.</exception>

@@ -39,9 +39,9 @@ internal sealed class Mailbox(HeldJob held)
 
     public int Count => unread.Count;
 
-    private JobKeys.Family Signals => field ??= held.Keys.SignalsOf(held.Record);
+    private JobKeys.Folder Signals => field ??= held.Keys.SignalsOf(held.Record);
 
-    private JobKeys.Family Taken => field ??= held.Keys.TakenSignalsOf(held.Record);
+    private JobKeys.Folder Taken => field ??= held.Keys.TakenSignalsOf(held.Record);
 
     /// <summary>
     /// Returns the conditions for the write that records a timeout at <paramref name="end"/>, so that a wait never times

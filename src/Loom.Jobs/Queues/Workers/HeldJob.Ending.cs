@@ -1,6 +1,6 @@
-using Loom.Core.Locks;
 using Loom.Core.Model;
 using Loom.Core.Records;
+using Loom.Core.Runtime;
 
 namespace Loom.Jobs;
 
@@ -197,7 +197,7 @@ internal sealed partial class HeldJob
     /// after transient errors, as the completion itself is.
     /// </summary>
     private ValueTask<LeaseId> RetentionLeaseAsync(
-        JobKeys.Family folder,
+        JobKeys.Folder folder,
         TimeSpan time,
         int lostLeases,
         CancellationToken token

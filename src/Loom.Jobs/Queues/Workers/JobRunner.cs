@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using DotNext.Threading;
+using Loom.Platform;
 
 namespace Loom.Jobs;
 
@@ -21,12 +22,10 @@ internal sealed class JobRunner(
     CancellationToken abandon
 )
 {
-    private const long LogIntervalMilliseconds = 10_000;
-
     private readonly WorkerParts parts = worker.Parts;
     private readonly WorkerLoad load = worker.OpenLoad();
+    private readonly LogThrottle refusals = LogThrottle.EveryTenSeconds();
     private ExceptionDispatchInfo? failure;
-    private long nextLogAt;
 
     /// <summary>
     /// Returns whether an error goes away when an operator acts, as for a store that is full or damaged. A worker then
@@ -143,9 +142,7 @@ internal sealed class JobRunner(
             }
             catch (LoomException exception) when (CanBeMended(exception) && !worker.Watch.HasFailed)
             {
-                long now = Environment.TickCount64;
-                long due = Volatile.Read(ref nextLogAt);
-                if (now >= due && Interlocked.CompareExchange(ref nextLogAt, now + LogIntervalMilliseconds, due) == due)
+                if (refusals.TryTake())
                 {
                     parts.Log.JobsNotClaimed(parts.Keys.Queue, exception.Message);
                 }

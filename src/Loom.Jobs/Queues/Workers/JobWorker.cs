@@ -1,6 +1,6 @@
 using DotNext.Threading;
 using Loom.Core.Locks;
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

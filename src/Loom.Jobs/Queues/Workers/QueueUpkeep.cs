@@ -1,5 +1,5 @@
 using DotNext.Threading;
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Jobs;
 

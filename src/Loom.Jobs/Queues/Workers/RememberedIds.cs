@@ -178,7 +178,7 @@ internal sealed class RememberedIds(WorkerParts worker)
         }
 
         // The counter is written with each id, so it is among the newest keys.
-        JobKeys.Family ids = keys.SignalIdsOf(job);
+        JobKeys.Folder ids = keys.SignalIdsOf(job);
         RangeResult page = await SortedAsync(ids, SortOrder.Descend, SignalIdsKept + 1, token).ConfigureAwait(false);
         ReadOnlyMemory<byte>[] found = [.. page.KeyValues.Select(pair => pair.Key)];
         Array.Sort(found, static (one, other) => one.Span.SequenceCompareTo(other.Span));
@@ -186,7 +186,7 @@ internal sealed class RememberedIds(WorkerParts worker)
     }
 
     private ValueTask<RangeResult> SortedAsync(
-        JobKeys.Family folder,
+        JobKeys.Folder folder,
         SortOrder order,
         long limit,
         CancellationToken token

@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Text.Json;
 using DotNext.Threading;
 using Loom.Core.Locks;
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Jobs;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;

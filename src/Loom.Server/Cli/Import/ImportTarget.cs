@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Loom.Client.Protos.Admin;
 using Loom.Client.Protos.Etcd;
-using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using ImportService = Loom.Client.Protos.Admin.Import.ImportClient;

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Loom.AspNetCore.Records;
 using Loom.Core.Model;
 using Loom.Core.Records;
+using Loom.Core.Runtime;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Maps;

@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Jobs;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;

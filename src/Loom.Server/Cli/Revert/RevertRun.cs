@@ -1,5 +1,6 @@
 using Loom.Core.Model;
 using Loom.Core.Records;
+using Loom.Core.Runtime;
 using Loom.Jobs;
 using Loom.Server.Cli.Shell;
 

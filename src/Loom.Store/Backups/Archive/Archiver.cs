@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Model;
 using Loom.Store.Replica;
 using Loom.Store.State;

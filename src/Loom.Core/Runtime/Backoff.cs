@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Loom.Core.Records;
+namespace Loom.Core.Runtime;
 
 /// <summary>
 /// Exponential backoff for a call that waits for an index. The delays double from 2 ms up to 250 ms, until the timeout

@@ -5,15 +5,14 @@ using Loom.Raft.Replica;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Decides which thread runs the next step of the loop. That right is called the turn. Only one thread holds it at a
-/// time, so the core needs no locks.
+/// Decides which thread runs the next step of the loop. Only one thread runs it at a time, so the core needs no locks.
 /// </summary>
 /// <remarks>
 /// To wake the loop's own thread for each flush, message and applied batch would cost more than the steps themselves.
-/// So a thread that has just added an event takes the turn if it is free, and runs the step itself. The loop's own
+/// So a thread that has just added an event runs the step itself, unless another thread is running one. The loop's own
 /// thread runs steps when a timer is due, for callers, and when there is much to do (rule N1).
 /// </remarks>
-internal sealed class LoopTurn(Signal wake, Inbox inbox)
+internal sealed class LoopRunner(Signal wake, Inbox inbox)
 {
     /// <summary>
     /// The max number of steps of the loop that a thread which receives from a peer runs in a row. Then the loop's
@@ -70,7 +69,7 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
             wake.Set();
             return;
         }
-        // If the turn is taken, its holder checks the inbox after releasing it, so no event is overlooked.
+        // If another thread runs a step, it checks the inbox afterwards, so no event is overlooked.
         for (int steps = 0; inbox.HasNews; steps++)
         {
             if (steps == most || isWanted)

@@ -6,7 +6,7 @@ namespace Loom.Raft.Snapshots;
 /// What a <see cref="SnapshotReceiver"/> needs from the replica for which it downloads. All members except
 /// <see cref="HangUp"/> are called on the receiver's thread.
 /// </summary>
-internal interface ISnapshotNeed
+internal interface IReceivingReplica
 {
     /// <summary>The id of the cluster from which the snapshot must come.</summary>
     ulong ClusterId { get; }

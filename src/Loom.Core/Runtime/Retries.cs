@@ -1,4 +1,4 @@
-namespace Loom.Core.Locks;
+namespace Loom.Core.Runtime;
 
 /// <summary>
 /// Retries an idempotent call with backoff. The pauses go by the system's clock, so a test's clock need not move.

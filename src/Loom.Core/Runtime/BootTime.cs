@@ -1,6 +1,6 @@
 using Loom.Platform;
 
-namespace Loom.Core.Model;
+namespace Loom.Core.Runtime;
 
 /// <summary>
 /// A time provider whose timestamps go on while the machine is suspended, as the cluster's clock does (rule T1). The

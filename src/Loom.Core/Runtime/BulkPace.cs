@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Loom.Core.Model;
+namespace Loom.Core.Runtime;
 
 /// <summary>
 /// Makes one piece of bulk work, such as a load or the build of an index, wait between its steps until the slowest

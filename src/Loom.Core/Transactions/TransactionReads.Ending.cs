@@ -1,7 +1,6 @@
 using System.Runtime.ExceptionServices;
-using Loom.Core.Transactions;
 
-namespace Loom;
+namespace Loom.Core.Transactions;
 
 // Tracks the reads, writes and changed objects that are still open, so that a run cannot end with half of its work.
 internal sealed partial class TransactionReads

@@ -1,6 +1,4 @@
-using Loom.Platform;
-
-namespace Loom.Raft.Platform;
+namespace Loom.Platform;
 
 /// <summary>
 /// Limits how often a repeating message is logged. The first line passes at once, and each pause is twice as long as

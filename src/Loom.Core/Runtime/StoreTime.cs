@@ -1,6 +1,6 @@
 using Loom.Platform;
 
-namespace Loom.Core.Model;
+namespace Loom.Core.Runtime;
 
 /// <summary>
 /// A time provider with the system's timestamps and timers, but with the date that the members agree on (rule T6).

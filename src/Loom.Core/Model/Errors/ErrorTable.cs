@@ -264,8 +264,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.OutdatedMap,
             "outdated map",
-            "The write does not fit the map. An index cannot read the value, because it is no JSON or an indexed member has another type. Or the writer lacks the version of a record, or a member that an update cannot keep.",
-            "Compare the value with what `loom map indexes` shows, and drop an index that is no longer needed. Or use a version of the application that has the record's version or member. Only the store writes the keys under a map's `~fill/`."
+            "The write does not fit the map. An index cannot read the value, because it is no JSON or an indexed property has another type. Or the writer lacks the version of a record, or a property that an update cannot keep.",
+            "Compare the value with what `loom map indexes` shows, and drop an index that is no longer needed. Or use a version of the application that has the record's version or property. Only the store writes the keys under a map's `~fill/`."
         ),
         new(
             LoomErrorCode.IndexNotBuilt,

@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Loom.Core.Model;
-using Loom.Core.Transactions;
 
-namespace Loom;
+namespace Loom.Core.Transactions;
 
 /// <summary>
 /// Serves the reads of one run of a transaction's function, and records them, so that the commit can check that nothing

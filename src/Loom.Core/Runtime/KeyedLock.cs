@@ -1,4 +1,4 @@
-namespace Loom.Core.Model;
+namespace Loom.Core.Runtime;
 
 /// <summary>
 /// An asynchronous lock for each key. For example, it lets one caller reserve a block of ids while the other callers

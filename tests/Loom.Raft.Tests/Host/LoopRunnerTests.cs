@@ -7,11 +7,11 @@ using NUnit.Framework;
 namespace Loom.Raft.Tests.Host;
 
 /// <summary>Real threads: what is checked here is what they do to each other.</summary>
-public sealed class LoopTurnTests
+public sealed class LoopRunnerTests
 {
     private readonly Signal wake = new();
     private Inbox inbox = null!;
-    private LoopTurn turn = null!;
+    private LoopRunner runner = null!;
     private volatile bool isStopping;
     private int running;
     private int overlaps;
@@ -21,7 +21,7 @@ public sealed class LoopTurnTests
     public void Open()
     {
         inbox = new Inbox(wake);
-        turn = new LoopTurn(wake, inbox);
+        runner = new LoopRunner(wake, inbox);
         isStopping = false;
         taken = overlaps = running = 0;
     }
@@ -67,7 +67,7 @@ public sealed class LoopTurnTests
                 entrance.IsStepComing = false;
             }
         });
-        turn.Bring(Awake.Instance);
+        runner.Bring(Awake.Instance);
 
         Assert.That(() => Interlocked.Read(ref taken), Is.EqualTo(2).After(60_000, 1));
         Stop(loop);
@@ -83,12 +83,12 @@ public sealed class LoopTurnTests
             if (taken > 0)
             {
                 _ = Thread.CurrentThread.Name == "loop" ? inTime.TrySetResult() : default;
-                turn.DueAt = MonotonicClock.Nanoseconds + 10_000_000;
+                runner.DueAt = MonotonicClock.Nanoseconds + 10_000_000;
             }
         });
         // It sleeps by then, for ever.
         Thread.Sleep(50);
-        turn.Bring(Awake.Instance);
+        runner.Bring(Awake.Instance);
 
         Assert.That(inTime.Task.Wait(60_000));
         Stop(loop);
@@ -99,7 +99,7 @@ public sealed class LoopTurnTests
     {
         Exception? seen = null;
         Thread loop = StartLoop(() => throw new InvalidDataException("a fault"), error => seen = error);
-        turn.Bring(Awake.Instance);
+        runner.Bring(Awake.Instance);
 
         Assert.That(loop.Join(60_000));
         Assert.That(seen, Has.Message.EqualTo("a fault"));
@@ -115,7 +115,7 @@ public sealed class LoopTurnTests
             }
             else
             {
-                turn.Bring(Awake.Instance);
+                runner.Bring(Awake.Instance);
             }
         }
     }
@@ -126,24 +126,24 @@ public sealed class LoopTurnTests
         List<ReplicaEvent> events = inbox.TakeAll([]);
         Interlocked.Add(ref taken, events.Count);
         events.Clear();
-        turn.DueAt = long.MaxValue;
+        runner.DueAt = long.MaxValue;
         _ = Interlocked.Decrement(ref running);
     }
 
     private Thread StartLoop(Action step, Action<Exception>? failed = null)
     {
-        turn.DueAt = long.MaxValue;
-        turn.Open(step);
+        runner.DueAt = long.MaxValue;
+        runner.Open(step);
         Thread loop = new(() =>
         {
             try
             {
                 while (!isStopping)
                 {
-                    _ = turn.Sleep(() => MonotonicClock.Nanoseconds);
-                    turn.RunOwn(step);
+                    _ = runner.Sleep(() => MonotonicClock.Nanoseconds);
+                    runner.RunOwn(step);
                 }
-                turn.Close();
+                runner.Close();
             }
             catch (Exception e) when (failed is not null)
             {

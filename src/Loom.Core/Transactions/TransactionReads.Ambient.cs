@@ -1,6 +1,4 @@
-using Loom.Core.Transactions;
-
-namespace Loom;
+namespace Loom.Core.Transactions;
 
 // Finds the transaction that the calling code runs in, for calls that go to the store and not through the transaction object.
 internal sealed partial class TransactionReads

@@ -1,6 +1,6 @@
 using Loom.Platform;
 
-namespace Loom.Core.Model;
+namespace Loom.Core.Runtime;
 
 /// <summary>Creates the ids of leases.</summary>
 /// <remarks>
