@@ -1,5 +1,4 @@
 using System.Linq.Expressions;
-using System.Text.Json;
 using Loom.Core.Model;
 using Loom.Core.Values;
 
@@ -132,7 +131,7 @@ internal sealed partial class MapLayout<TKey, TValue>
     {
         try
         {
-            return JsonSerializer.SerializeToUtf8Bytes(value, ((JsonValues<TValue>)format.Serializer).Contract);
+            return ((JsonValues<TValue>)format.Serializer).SerializeUntested(value);
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {

@@ -62,6 +62,13 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
         return marks is null ? json : marks.AfterWrite(json);
     }
 
+    /// <summary>Returns the JSON that <see cref="Serialize"/> would store, without the test that it comes back.</summary>
+    public byte[] SerializeUntested(T value)
+    {
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(value, type);
+        return value is null || marks is null ? json : marks.AfterWrite(json);
+    }
+
     /// <summary>Serializes a value that a reader will ask for by its real type, and tests it as that type.</summary>
     public byte[] SerializeAsItsType(object value) =>
         new JsonFormat(type, type.Options.GetTypeInfo(value.GetType())).WriteTested(value);
