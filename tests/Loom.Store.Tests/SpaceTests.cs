@@ -78,7 +78,8 @@ internal sealed class SpaceTests
             }
         }
 
-        Assert.That(RecordBytes(), Is.GreaterThan(3L * Keys * Bytes));
+        // The newest records reach their files only with the next checkpoint.
+        await Wait.UntilAsync(() => RecordBytes() > 3L * Keys * Bytes);
     }
 
     private long RecordBytes() =>

@@ -81,7 +81,11 @@ internal sealed class TestServer : IAsyncDisposable
 
     private async Task ServeAsync(HttpContext context, RequestDelegate next)
     {
-        if (context.Request.Path.StartsWithSegments("/loom.v1.Data", out PathString method) && method != "/Hello")
+        // A client sends those two by the clock, and not for each call.
+        if (
+            context.Request.Path.StartsWithSegments("/loom.v1.Data", out PathString method)
+            && method.Value is not ("/Hello" or "/Pace")
+        )
         {
             Interlocked.Increment(ref calls);
             await Gate;

@@ -725,7 +725,8 @@ internal static class KvScript
                 new TxnRequest { Success = { Op(new PutRequest { Key = B("big"), Value = Bytes((1536 * 1024) + 1) }) } }
             ),
             ("1.5 MiB to the byte: etcd counts the entry around it", PutOf(1536 * 1024)),
-            ("the smallest that is too large for every member", PutOf((1536 * 1024) - 16)),
+            // etcd's id of a request starts with bits of the member's id, and so takes 7 to 10 bytes.
+            ("the smallest that is too large for every member", PutOf((1536 * 1024) - 14)),
             ("the largest that every member takes", PutOf((1536 * 1024) - 18)),
             ("move the leader of one", new MoveLeaderRequest { TargetID = 12345 }),
         ];
