@@ -228,7 +228,7 @@ public sealed class ReplicaSnapshotTests
         Assert.That(away.Replica.Failure, Is.Null);
     }
 
-    /// <summary>L9. Nobody knows who will lead when the member returns, so a follower keeps its log too.</summary>
+    /// <summary>L9. Any voter may lead when the member returns, so a follower keeps its log too.</summary>
     [Test]
     public void A_member_that_reboots_needs_no_snapshot_although_the_leader_has_died_meanwhile()
     {

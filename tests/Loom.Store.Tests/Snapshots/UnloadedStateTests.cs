@@ -8,7 +8,7 @@ using NUnit.Framework;
 namespace Loom.Store.Tests.Snapshots;
 
 /// <summary>
-/// Goal: a member with neither its old state nor the new one in memory tells nobody anything false, and still counts in
+/// Goal: a member with neither its old state nor the new one in memory gives no caller a wrong answer, and still counts in
 /// its cluster (S13). Method: the test holds the applier of a real member at that point.
 /// </summary>
 [Category(Tier.Slow)]
