@@ -13,7 +13,7 @@ public sealed class Server(string name)
     /// <summary>Where the application answers, without a slash at the end.</summary>
     public string Url { get; } = FreeUrl();
 
-    /// <summary>Where a server that calls <c>MapLoom</c> answers <c>loom</c> and <c>etcdctl</c>.</summary>
+    /// <summary>Where a server that calls <c>MapLoom</c> answers <c>loom</c>.</summary>
     public string LoomUrl { get; } = FreeUrl();
 
     /// <summary>The assembly that the server runs from its next start on. Default: this program.</summary>

@@ -2,53 +2,44 @@ using Google.Protobuf;
 using Loom.Client.Calls;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
-using Wire = Loom.Client.Protos.Etcd;
+using Loom.Client.Translation;
+using ChangeAction = Loom.Client.Protos.UsersChange.Types.Action;
 
 namespace Loom.Client;
 
 /// <summary>
-/// Implements <see cref="ILoomAuth"/> with etcd's Auth service. That service has no sessions, so a change whose outcome
-/// is unknown is not retried.
+/// Implements <see cref="ILoomAuth"/> through a server (loom.v1.Users). That service has no sessions, so a change whose
+/// outcome is unknown is not retried.
 /// </summary>
 internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
 {
     public Task<AuthStatus> GetStatusAsync(CancellationToken cancellationToken) =>
         ReadAsync(
-            new Wire.AuthStatusRequest(),
-            static (server, sent, options) => Of(server).AuthStatusAsync(sent, options),
-            (call, response) =>
+            new UsersStatusRequest(),
+            static (server, sent, options) => Of(server).StatusAsync(sent, options),
+            static (call, response) =>
                 new AuthStatus
                 {
-                    Revision = call.See(response.Header.Revision),
+                    Revision = call.See(response.Revision),
                     IsEnabled = response.Enabled,
-                    AuthRevision = (long)response.AuthRevision,
+                    AuthRevision = response.AuthRevision,
                 },
             cancellationToken
         );
 
     public Task<Revision> EnableAsync(CancellationToken cancellationToken) =>
-        ChangeAsync(
-            new Wire.AuthEnableRequest(),
-            static (server, sent, options) => Of(server).AuthEnableAsync(sent, options),
-            static response => response.Header,
-            cancellationToken
-        );
+        ChangeAsync(new() { Action = ChangeAction.Enable }, cancellationToken);
 
     public Task<Revision> DisableAsync(CancellationToken cancellationToken) =>
-        ChangeAsync(
-            new Wire.AuthDisableRequest(),
-            static (server, sent, options) => Of(server).AuthDisableAsync(sent, options),
-            static response => response.Header,
-            cancellationToken
-        );
+        ChangeAsync(new() { Action = ChangeAction.Disable }, cancellationToken);
 
     public async Task<AuthToken> AuthenticateAsync(string user, string password, CancellationToken cancellationToken)
     {
         ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
-        Wire.AuthenticateResponse response = await Credentials
+        LogInResponse response = await Credentials
             .AuthenticateAsync(calls.Core.Runner, call, user, password)
             .ConfigureAwait(false);
-        return new AuthToken { Revision = call.See(response.Header.Revision), Text = response.Token };
+        return new AuthToken { Revision = call.See(response.Revision), Text = response.Token };
     }
 
     /// <summary>
@@ -62,84 +53,74 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         CancellationToken cancellationToken
     ) => AuthenticateAsync(user, password, cancellationToken);
 
-    public Task<Revision> AddUserAsync(string name, string? password, CancellationToken cancellationToken) =>
-        ChangeAsync(
-            new Wire.AuthUserAddRequest
-            {
-                Name = name,
-                Password = password ?? "",
-                Options = new() { NoPassword = password is null },
-            },
-            static (server, sent, options) => Of(server).UserAddAsync(sent, options),
-            static response => response.Header,
-            cancellationToken
-        );
+    public Task<Revision> AddUserAsync(string name, string? password, CancellationToken cancellationToken)
+    {
+        UsersChange change = new() { Action = ChangeAction.AddUser, User = name };
+        if (password is not null)
+        {
+            change.Password = password;
+        }
+
+        return ChangeAsync(change, cancellationToken);
+    }
 
     public Task<Revision> DeleteUserAsync(string name, CancellationToken cancellationToken) =>
-        ChangeAsync(
-            new Wire.AuthUserDeleteRequest { Name = name },
-            static (server, sent, options) => Of(server).UserDeleteAsync(sent, options),
-            static response => response.Header,
-            cancellationToken
-        );
+        ChangeAsync(new() { Action = ChangeAction.DeleteUser, User = name }, cancellationToken);
 
     public Task<Revision> ChangePasswordAsync(string name, string password, CancellationToken cancellationToken) =>
         ChangeAsync(
-            new Wire.AuthUserChangePasswordRequest { Name = name, Password = password },
-            static (server, sent, options) => Of(server).UserChangePasswordAsync(sent, options),
-            static response => response.Header,
+            new()
+            {
+                Action = ChangeAction.ChangePassword,
+                User = name,
+                Password = password,
+            },
             cancellationToken
         );
 
     public Task<Revision> GrantRoleAsync(string user, string role, CancellationToken cancellationToken) =>
         ChangeAsync(
-            new Wire.AuthUserGrantRoleRequest { User = user, Role = role },
-            static (server, sent, options) => Of(server).UserGrantRoleAsync(sent, options),
-            static response => response.Header,
+            new()
+            {
+                Action = ChangeAction.GrantRole,
+                User = user,
+                Role = role,
+            },
             cancellationToken
         );
 
     public Task<Revision> RevokeRoleAsync(string user, string role, CancellationToken cancellationToken) =>
         ChangeAsync(
-            new Wire.AuthUserRevokeRoleRequest { Name = user, Role = role },
-            static (server, sent, options) => Of(server).UserRevokeRoleAsync(sent, options),
-            static response => response.Header,
+            new()
+            {
+                Action = ChangeAction.RevokeRole,
+                User = user,
+                Role = role,
+            },
             cancellationToken
         );
 
     public Task<AuthNames> GetUserRolesAsync(string name, CancellationToken cancellationToken) =>
         ReadAsync(
-            new Wire.AuthUserGetRequest { Name = name },
-            static (server, sent, options) => Of(server).UserGetAsync(sent, options),
-            (call, response) =>
-                new AuthNames { Revision = call.See(response.Header.Revision), Names = [.. response.Roles] },
+            new NameRequest { Name = name },
+            static (server, sent, options) => Of(server).GetUserAsync(sent, options),
+            NamesOf,
             cancellationToken
         );
 
     public Task<AuthNames> ListUsersAsync(CancellationToken cancellationToken) =>
         ReadAsync(
-            new Wire.AuthUserListRequest(),
-            static (server, sent, options) => Of(server).UserListAsync(sent, options),
-            (call, response) =>
-                new AuthNames { Revision = call.See(response.Header.Revision), Names = [.. response.Users] },
+            new ListNamesRequest(),
+            static (server, sent, options) => Of(server).ListUsersAsync(sent, options),
+            NamesOf,
             cancellationToken
         );
 
     public Task<Revision> AddRoleAsync(string name, CancellationToken cancellationToken) =>
-        ChangeAsync(
-            new Wire.AuthRoleAddRequest { Name = name },
-            static (server, sent, options) => Of(server).RoleAddAsync(sent, options),
-            static response => response.Header,
-            cancellationToken
-        );
+        ChangeAsync(new() { Action = ChangeAction.AddRole, Role = name }, cancellationToken);
 
     public Task<Revision> DeleteRoleAsync(string name, CancellationToken cancellationToken) =>
-        ChangeAsync(
-            new Wire.AuthRoleDeleteRequest { Role = name },
-            static (server, sent, options) => Of(server).RoleDeleteAsync(sent, options),
-            static response => response.Header,
-            cancellationToken
-        );
+        ChangeAsync(new() { Action = ChangeAction.DeleteRole, Role = name }, cancellationToken);
 
     public Task<Revision> GrantPermissionAsync(
         string role,
@@ -147,44 +128,44 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         CancellationToken cancellationToken
     ) =>
         ChangeAsync(
-            new Wire.AuthRoleGrantPermissionRequest { Name = role, Perm = Translate(permission) },
-            static (server, sent, options) => Of(server).RoleGrantPermissionAsync(sent, options),
-            static response => response.Header,
+            new()
+            {
+                Action = ChangeAction.GrantPermission,
+                Role = role,
+                Permission = PermissionFormat.Encode(permission),
+            },
             cancellationToken
         );
 
     public Task<Revision> RevokePermissionAsync(string role, KeyRange range, CancellationToken cancellationToken) =>
         ChangeAsync(
-            new Wire.AuthRoleRevokePermissionRequest
+            new()
             {
+                Action = ChangeAction.RevokePermission,
                 Role = role,
-                Key = ByteString.CopyFrom(range.Start.Span),
-                RangeEnd = ByteString.CopyFrom(range.End.Span),
+                Permission = PermissionFormat.Encode(range),
             },
-            static (server, sent, options) => Of(server).RoleRevokePermissionAsync(sent, options),
-            static response => response.Header,
             cancellationToken
         );
 
     public Task<AuthPermissions> GetRolePermissionsAsync(string name, CancellationToken cancellationToken) =>
         ReadAsync(
-            new Wire.AuthRoleGetRequest { Role = name },
-            static (server, sent, options) => Of(server).RoleGetAsync(sent, options),
-            (call, response) =>
+            new NameRequest { Name = name },
+            static (server, sent, options) => Of(server).GetRoleAsync(sent, options),
+            static (call, response) =>
                 new AuthPermissions
                 {
-                    Revision = call.See(response.Header.Revision),
-                    Permissions = [.. response.Perm.Select(Translate)],
+                    Revision = call.See(response.Revision),
+                    Permissions = [.. response.Permissions.Select(PermissionFormat.Decode)],
                 },
             cancellationToken
         );
 
     public Task<AuthNames> ListRolesAsync(CancellationToken cancellationToken) =>
         ReadAsync(
-            new Wire.AuthRoleListRequest(),
-            static (server, sent, options) => Of(server).RoleListAsync(sent, options),
-            (call, response) =>
-                new AuthNames { Revision = call.See(response.Header.Revision), Names = [.. response.Roles] },
+            new ListNamesRequest(),
+            static (server, sent, options) => Of(server).ListRolesAsync(sent, options),
+            NamesOf,
             cancellationToken
         );
 
@@ -196,21 +177,10 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
     public async Task RequireRootAsync(CancellationToken cancellationToken) =>
         await IdentifyAsync(root: true, cancellationToken).ConfigureAwait(false);
 
-    private static Wire.Auth.AuthClient Of(ServerConnection server) => new(server.Invoker);
+    private static Users.UsersClient Of(ServerConnection server) => new(server.Invoker);
 
-    private static Permission Translate(Wire.Permission permission) =>
-        new((PermissionKind)permission.PermType, new KeyRange(permission.Key.Memory, permission.RangeEnd.Memory));
-
-    private static Wire.Permission Translate(Permission permission)
-    {
-        ArgumentNullException.ThrowIfNull(permission);
-        return new Wire.Permission
-        {
-            PermType = (Wire.Permission.Types.Type)permission.Kind,
-            Key = ByteString.CopyFrom(permission.Range.Start.Span),
-            RangeEnd = ByteString.CopyFrom(permission.Range.End.Span),
-        };
-    }
+    private static AuthNames NamesOf(ClientCall call, NamesResponse response) =>
+        new() { Revision = call.See(response.Revision), Names = [.. response.Names] };
 
     private ValueTask<IdentifyResponse> IdentifyAsync(bool root, CancellationToken token) =>
         calls.CallAsync(
@@ -232,16 +202,12 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         return result(call, await calls.CallAsync(call, request, rpc).ConfigureAwait(false));
     }
 
-    private async Task<Revision> ChangeAsync<TRequest, TResponse>(
-        TRequest request,
-        Rpc<TRequest, TResponse> rpc,
-        Func<TResponse, Wire.ResponseHeader> header,
-        CancellationToken token
-    )
-        where TRequest : IMessage
+    private async Task<Revision> ChangeAsync(UsersChange change, CancellationToken token)
     {
         ClientCall call = calls.Begin(CallKind.PlainWrite, token);
-        TResponse response = await calls.CallAsync(call, request, rpc).ConfigureAwait(false);
-        return call.See(header(response).Revision);
+        UsersChangeResponse response = await calls
+            .CallAsync(call, change, static (server, sent, options) => Of(server).ChangeAsync(sent, options))
+            .ConfigureAwait(false);
+        return call.See(response.Revision);
     }
 }

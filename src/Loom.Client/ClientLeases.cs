@@ -2,7 +2,6 @@ using Loom.Client.Calls;
 using Loom.Client.Protos;
 using Loom.Core.Model;
 using Loom.Core.Runtime;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client;
 
@@ -25,17 +24,18 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
     )
     {
         // The client chooses the random id, so that each retry names the same lease.
-        Wire.LeaseGrantRequest grant = new()
+        GrantWrite grant = new()
         {
-            ID = id != LeaseId.None ? id.Number : LeaseIds.Draw(),
-            TTL = (long)Math.Ceiling(timeToLive.TotalSeconds),
+            Lease = id != LeaseId.None ? id.Number : LeaseIds.Draw(),
+            Seconds = (long)Math.Ceiling(timeToLive.TotalSeconds),
+            Traits = (int)traits,
         };
         WriteResponse response = await calls
-            .WriteAsync(new() { Grant = grant, LeaseTraits = (int)traits }, cancellationToken)
+            .WriteAsync(new() { Grant = grant }, cancellationToken)
             .ConfigureAwait(false);
         return new LeaseGrant(
             new Revision(response.Revision),
-            new LeaseId(grant.ID),
+            new LeaseId(grant.Lease),
             TimeSpan.FromSeconds(response.GrantedSeconds)
         );
     }
@@ -44,7 +44,7 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
         new(
             (
                 await calls
-                    .WriteAsync(new() { Revoke = new() { ID = id.Number } }, cancellationToken)
+                    .WriteAsync(new() { Revoke = new() { Lease = id.Number } }, cancellationToken)
                     .ConfigureAwait(false)
             ).Revision
         );
@@ -59,14 +59,14 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
     )
     {
         ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
-        Wire.LeaseKeepAliveResponse response = await calls
+        RenewResponse response = await calls
             .CallAsync(
                 call,
                 new RenewRequest { Lease = id.Number, SilenceMs = silenceMilliseconds },
                 static (server, request, options) => server.Data.RenewAsync(request, options)
             )
             .ConfigureAwait(false);
-        return new LeaseRenewal(call.See(response.Header.Revision), id, TimeSpan.FromSeconds(response.TTL));
+        return new LeaseRenewal(call.See(response.Revision), id, TimeSpan.FromSeconds(response.Seconds));
     }
 
     public async Task<LeaseState> GetAsync(
@@ -76,21 +76,20 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
     )
     {
         ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
-        Wire.LeaseTimeToLiveResponse response = await calls
+        GetLeaseResponse response = await calls
             .CallAsync(
                 call,
-                new Wire.LeaseTimeToLiveRequest { ID = id.Number, Keys = includeKeys },
-                static (server, request, options) =>
-                    new Wire.Lease.LeaseClient(server.Invoker).LeaseTimeToLiveAsync(request, options)
+                new GetLeaseRequest { Lease = id.Number, IncludeKeys = includeKeys },
+                static (server, request, options) => server.Data.GetLeaseAsync(request, options)
             )
             .ConfigureAwait(false);
         return new LeaseState
         {
-            Revision = call.See(response.Header.Revision),
+            Revision = call.See(response.Revision),
             Id = id,
-            Exists = response.GrantedTTL > 0,
-            Remaining = TimeSpan.FromSeconds(Math.Max(0, response.TTL)),
-            TimeToLive = TimeSpan.FromSeconds(response.GrantedTTL),
+            Exists = response.Exists,
+            Remaining = TimeSpan.FromSeconds(response.RemainingSeconds),
+            TimeToLive = TimeSpan.FromSeconds(response.GrantedSeconds),
             Keys = [.. response.Keys.Select(key => key.Memory)],
         };
     }
@@ -98,14 +97,11 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
     public async Task<LeaseList> ListAsync(CancellationToken cancellationToken = default)
     {
         ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
-        Wire.LeaseLeasesResponse response = await calls
-            .CallAsync(call, new Wire.LeaseLeasesRequest(), static (server, request, options) =>
-                new Wire.Lease.LeaseClient(server.Invoker).LeaseLeasesAsync(request, options)
+        ListLeasesResponse response = await calls
+            .CallAsync(call, new ListLeasesRequest(), static (server, request, options) =>
+                server.Data.ListLeasesAsync(request, options)
             )
             .ConfigureAwait(false);
-        return new LeaseList(
-            call.See(response.Header.Revision),
-            [.. response.Leases.Select(lease => new LeaseId(lease.ID))]
-        );
+        return new LeaseList(call.See(response.Revision), [.. response.Leases.Select(lease => new LeaseId(lease))]);
     }
 }

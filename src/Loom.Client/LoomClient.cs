@@ -10,7 +10,6 @@ using Loom.Client.Translation;
 using Loom.Core.Diagnostics;
 using Loom.Core.Model;
 using Loom.Core.Transactions;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom;
 
@@ -320,7 +319,7 @@ public sealed class LoomClient : ILoomStore
     {
         StoreWrite write = new()
         {
-            Compact = new() { Revision = revision.Number, Physical = waitUntilFreed },
+            Compact = new() { Revision = revision.Number, WaitUntilFreed = waitUntilFreed },
         };
         return new Revision((await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false)).Revision);
     }
@@ -350,7 +349,7 @@ public sealed class LoomClient : ILoomStore
             throw TransactionErrors.Unprotected("a watch");
         }
 
-        Wire.WatchCreateRequest request = ClientTranslation.Request(query);
+        WatchRequest request = ClientTranslation.Request(query);
         ClientHistory history = query.History as ClientHistory ?? calls.Core.Servers.History;
         return query.From.Number == 0
             ? WatchAfterAsync(calls.BeginWatchAsync(history, cancellationToken), request, history, cancellationToken)
@@ -409,12 +408,12 @@ public sealed class LoomClient : ILoomStore
         }
     }
 
-    private ResumingWatch Watch(Wire.WatchCreateRequest request, ClientHistory history) =>
+    private ResumingWatch Watch(WatchRequest request, ClientHistory history) =>
         new(calls.Core, calls.Credentials, request) { History = history };
 
     private async IAsyncEnumerable<WatchBatch> WatchAfterAsync(
         Task<Revision> now,
-        Wire.WatchCreateRequest request,
+        WatchRequest request,
         ClientHistory history,
         [EnumeratorCancellation] CancellationToken token
     )

@@ -70,7 +70,7 @@ internal sealed class ConnectionTests
         TestServer server = SharedServers.Follower;
         await using LoomClient client = server.Connect();
         Revision first = await client.PutAsync(key, Bytes("1"));
-        Loom.Client.Protos.Etcd.WatchCreateRequest request = new()
+        Protos.WatchRequest request = new()
         {
             Key = Google.Protobuf.ByteString.CopyFrom(key),
             StartRevision = first.Number,
@@ -105,7 +105,7 @@ internal sealed class ConnectionTests
         async Task<string[]> NextEventsAsync()
         {
             await UntilAsync(step => step.News is { Events.Count: > 0 });
-            return [.. steps.Current.News!.Events.Select(change => change.Kv.Value.ToStringUtf8())];
+            return [.. steps.Current.News!.Events.Select(change => change.Pair.Value.ToStringUtf8())];
         }
 
         Task UntilAsync(Func<WatchStep, bool> isGood) =>

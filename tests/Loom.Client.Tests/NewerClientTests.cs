@@ -8,7 +8,6 @@ using Loom.Client.Translation;
 using Loom.Raft.Model;
 using Loom.Store.Commands;
 using Loom.TestNodes;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Tests;
 
@@ -61,18 +60,15 @@ internal sealed class NewerClientTests : IDisposable
     [Test]
     public async Task An_unknown_field_beside_the_operation_is_refused()
     {
-        Wire.LeaseGrantRequest grant = new() { ID = 77, TTL = 60 };
+        GrantWrite grant = new() { Lease = 77, Seconds = 60 };
         WriteRequest[] writes =
         [
             WithNewField(Write("PUT")),
             new() { Write = WithNewField(Write("PUT").Write) },
-            new()
-            {
-                Write = new() { Grant = grant, LeaseTraits = 64 },
-            },
+            new() { Write = new() { Grant = new(grant) { Traits = 64 } } },
             new() { Write = new() { Grant = WithNewField(grant) } },
-            new() { Write = new() { Revoke = WithNewField(new Wire.LeaseRevokeRequest()) } },
-            new() { Write = new() { Compact = WithNewField(new Wire.CompactionRequest()) } },
+            new() { Write = new() { Revoke = WithNewField(new RevokeWrite()) } },
+            new() { Write = new() { Compact = WithNewField(new CompactWrite()) } },
         ];
         foreach (WriteRequest write in writes)
         {
@@ -87,6 +83,25 @@ internal sealed class NewerClientTests : IDisposable
             WithNewField(ClientTranslation.Request(new WatchQuery(KeyRange.All)))
         );
         await AssertRefusedAsync("watch", watch.ResponseStream.MoveNext());
+    }
+
+    [Test]
+    public async Task A_change_of_users_with_an_unknown_field_or_action_is_refused()
+    {
+        Users.UsersClient users = new(channel);
+        UsersChange addRole = new() { Action = UsersChange.Types.Action.AddRole, Role = key };
+        UsersChange[] changes =
+        [
+            WithNewField(addRole),
+            new(addRole) { Permission = WithNewField(new RangePermission()) },
+            new(addRole) { Action = (UsersChange.Types.Action)99 },
+        ];
+        foreach (UsersChange change in changes)
+        {
+            await AssertRefusedAsync($"{change}", users.ChangeAsync(change).ResponseAsync);
+        }
+
+        Assert.That((await server.Store.Auth.ListRolesAsync()).Names, Does.Not.Contain(key));
     }
 
     [Test]

@@ -5,6 +5,7 @@ using Loom.Raft;
 using Loom.Server.Errors;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Loom.Repository.Tests;
 
@@ -19,6 +20,7 @@ public sealed class LayersTests
         ("Loom.Store", typeof(LoomStore).Assembly),
         ("Loom.Client", typeof(LoomClient).Assembly),
         ("Loom.AspNetCore", typeof(LoomEndpointRouteBuilderExtensions).Assembly),
+        ("Loom.Etcd", typeof(LoomEtcdExtensions).Assembly),
         ("Loom.Server", typeof(ExitCode).Assembly),
     ];
 
@@ -82,6 +84,24 @@ public sealed class LayersTests
             sources.Where(file => File.ReadAllText(file).Contains("loom/jobs", StringComparison.Ordinal)),
             Is.Empty
         );
+    }
+
+    [Test]
+    public void Etcd_is_no_part_of([Values("Loom.Client", "Loom.AspNetCore")] string project)
+    {
+        Assembly assembly = Array.Find(Projects, one => one.Project == project).Assembly;
+        string root = Path.Combine(TestRun.Repository, "src", project);
+        string[] sources = Directory.GetFiles(root, "*", SearchOption.AllDirectories);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(ShippedWith(project), Does.Contain("loom.core").And.Not.Contain("loom.etcd"));
+            Assert.That(assembly.GetTypes().Select(type => type.FullName), Has.None.Contain("Etcd"));
+            Assert.That(
+                sources.Where(file => File.ReadAllText(file).Contains("etcdserverpb", StringComparison.Ordinal)),
+                Is.Empty
+            );
+        }
     }
 
     /// <summary>The quota knows only the prefix of backlogs (Model/Backlog in Loom.Core).</summary>

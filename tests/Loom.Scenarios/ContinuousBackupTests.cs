@@ -1,6 +1,6 @@
 using System.Globalization;
 using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Store.Inspection;
 using Loom.TestSupport;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Scenarios.Histories;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Bench.Wire;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestSupport;
 
 namespace Loom.Bench.Cluster;

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf;
 using Loom.Bench.Wire;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 
 namespace Loom.Bench.Cluster;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 
 namespace Loom.Bench.Cluster;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Net.Client;
 using Loom.Bench.Cluster;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using static System.FormattableString;
 
 namespace Loom.Bench.Fleet;

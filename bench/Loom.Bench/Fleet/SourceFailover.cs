@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Bench.Cluster;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using static System.FormattableString;
 
 namespace Loom.Bench.Fleet;

@@ -3,8 +3,8 @@ using BenchmarkDotNet.Attributes;
 using Google.Protobuf;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Protos;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -19,7 +19,7 @@ public class CallBodiesBenchmarks
     private static readonly byte[] Answer = new byte[40];
 
     private readonly Body response = new();
-    private readonly CallBodies bodies = new(RequestBudget.For(new EtcdLimits()), new EtcdLimits());
+    private readonly CallBodies bodies = new(RequestBudget.For(new ApiLimits()), new ApiLimits());
     private byte[] request = null!;
 
     [GlobalSetup]

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Bench.Cluster;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 
 namespace Loom.Bench.Wan;
 

@@ -4,7 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Bench.Cluster;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 
 namespace Loom.Bench.Wan;
 

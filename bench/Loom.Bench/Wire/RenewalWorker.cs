@@ -1,4 +1,4 @@
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 
 namespace Loom.Bench.Wire;
 

@@ -2,8 +2,8 @@ using System.Buffers;
 using System.Buffers.Text;
 using Google.Protobuf;
 using Loom.Bench.Cluster;
-using Loom.Client.Protos.Etcd;
-using Compare = Loom.Client.Protos.Etcd.Compare;
+using Loom.Etcd.Protos;
+using Compare = Loom.Etcd.Protos.Compare;
 
 namespace Loom.Bench.Wire;
 

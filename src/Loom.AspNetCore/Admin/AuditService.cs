@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.Client.Protos.Admin;
 
 namespace Loom.AspNetCore.Admin;

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Metrics;
 using Loom.Raft;
 using Loom.Raft.Diagnostics;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Store.Inspection;

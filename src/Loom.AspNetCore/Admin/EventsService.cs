@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.Client.Protos.Admin;
 using Loom.Raft.Model;
 

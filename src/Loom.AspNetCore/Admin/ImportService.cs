@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.Client.Protos.Admin;
 using Loom.Store.State;
 
@@ -9,7 +9,7 @@ namespace Loom.AspNetCore.Admin;
 /// <summary>
 /// Serves loom.v1.Import, the member's side of <c>loom import</c>. The store checks that the caller is root.
 /// </summary>
-internal sealed class ImportService(Callers callers, EtcdLimits limits) : Import.ImportBase
+internal sealed class ImportService(Callers callers, ApiLimits limits) : Import.ImportBase
 {
     public override async Task<ImportStatusResponse> Status(ImportStatusRequest request, ServerCallContext context)
     {

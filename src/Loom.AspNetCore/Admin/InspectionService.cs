@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Records;
 using Loom.Client.Protos.Admin;
 using Loom.Jobs;

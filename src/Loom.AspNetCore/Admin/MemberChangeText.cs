@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.AspNetCore.Calls;
 using Loom.Client.Protos.Admin;
 using Loom.Core.Options;
 using Loom.Raft;
@@ -109,6 +109,6 @@ internal static class MemberChangeText
     private static string[] Urls(MemberChange change) =>
         [.. change.PeerUrls.Select(url => PeerUrl.Check("the peer URL", url))];
 
-    private static RpcException Wrong(string why) =>
-        EtcdError.From(new LoomException(LoomErrorCode.InvalidRequest, $"{why}. Nothing was changed."));
+    private static CallRefusedException Wrong(string why) =>
+        CallErrors.From(new LoomException(LoomErrorCode.InvalidRequest, $"{why}. Nothing was changed."));
 }

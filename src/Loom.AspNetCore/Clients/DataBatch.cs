@@ -1,9 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Threading.Channels;
 using Grpc.Core;
+using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Counting;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
 
@@ -129,7 +128,7 @@ internal sealed class DataBatch(
         }
         catch (LoomException refusal)
         {
-            result.Failure = BatchFormat.ToFailure(EtcdError.From(refusal));
+            result.Failure = BatchFormat.ToFailure(CallErrors.From(refusal));
         }
         catch (RpcException refusal)
         {

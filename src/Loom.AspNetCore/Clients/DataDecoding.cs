@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Admission;
+using Loom.AspNetCore.Calls.Admission;
 using Loom.Core.Commands;
 using Loom.Raft.Model;
 

@@ -1,16 +1,13 @@
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.AspNetCore.Calls;
 using Loom.Client.Protos;
 using Loom.Core.Model;
 using Loom.Store.Replica;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;
 
 /// <summary>
-/// Runs the reads and writes of Loom.Client against the store. As in <see cref="KvService"/>, the store's own timeout
-/// bounds how long they take.
+/// Runs the reads and writes of Loom.Client against the store. The store's own timeout bounds how long they take.
 /// </summary>
 /// <param name="responses">The budget in which a large response waits for memory. If it is null, the call throws
 /// <see cref="ResponseTooLargeException"/> instead.</param>
@@ -32,9 +29,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         if (operation is RangeOperation { Query: var query })
         {
             RangeResult read = await ReadRangeAsync(caller, query, request.MaxBytes, consistency, context);
-            ReadResponse response = new() { Revision = read.Revision.Number, Range = new Wire.RangeResponse() };
-            ResponseTranslation.Fill(response.Range, read);
-            return response;
+            return new ReadResponse { Revision = read.Revision.Number, Range = DataReplies.Range(read) };
         }
 
         if (operation is NestedOperation { Transaction: { IsReadOnly: true } transaction })
@@ -55,11 +50,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
                         )
                     )
             );
-            return new ReadResponse
-            {
-                Revision = read.Revision.Number,
-                Txn = ResponseTranslation.Txn(read, header: null),
-            };
+            return new ReadResponse { Revision = read.Revision.Number, Txn = DataReplies.Transaction(read) };
         }
 
         if (operation is not null)
@@ -137,14 +128,14 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
                     ),
                     _ => throw DataDecoding.Invalid("A write must be a put, a delete or a transaction that can write."),
                 };
-            case StoreWrite.WriteOneofCase.Grant when (write.LeaseTraits & ~(int)LeaseTraits.All) != 0:
+            case StoreWrite.WriteOneofCase.Grant when (write.Grant.Traits & ~(int)LeaseTraits.All) != 0:
                 throw DataDecoding.UnknownField();
-            case StoreWrite.WriteOneofCase.Grant when write.Grant.ID != 0:
-                TimeSpan time = TimeSpan.FromSeconds(Math.Clamp(write.Grant.TTL, 0, MostSeconds));
+            case StoreWrite.WriteOneofCase.Grant when write.Grant.Lease != 0:
+                TimeSpan time = TimeSpan.FromSeconds(Math.Clamp(write.Grant.Seconds, 0, MostSeconds));
                 LeaseGrant lease = await caller.Leases.GrantAsync(
                     time,
-                    new LeaseId(write.Grant.ID),
-                    (LeaseTraits)write.LeaseTraits,
+                    new LeaseId(write.Grant.Lease),
+                    (LeaseTraits)write.Grant.Traits,
                     CancellationToken.None
                 );
                 return new() { Revision = lease.Revision.Number, GrantedSeconds = (long)lease.TimeToLive.TotalSeconds };
@@ -152,14 +143,14 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
                 return new()
                 {
                     Revision = (
-                        await caller.Leases.RevokeAsync(new LeaseId(write.Revoke.ID), CancellationToken.None)
+                        await caller.Leases.RevokeAsync(new LeaseId(write.Revoke.Lease), CancellationToken.None)
                     ).Number,
                 };
             case StoreWrite.WriteOneofCase.Compact:
                 Revision to = new(write.Compact.Revision);
                 Revision now = await caller.Maintenance.CompactAsync(
                     to,
-                    write.Compact.Physical,
+                    write.Compact.WaitUntilFreed,
                     CancellationToken.None
                 );
                 return new() { Revision = now.Number };
@@ -173,7 +164,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         {
             Revision = put.Revision.Number,
             Deduplicated = put.WasConfirmedByRetry,
-            Put = new() { PrevKv = put.Previous is null ? null : ResponseTranslation.Pair(put.Previous) },
+            Put = DataReplies.Put(put),
         };
 
     private async ValueTask<WriteResponse> DeleteAsync(
@@ -190,11 +181,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         {
             Revision = result.Revision.Number,
             Deduplicated = result.WasConfirmedByRetry,
-            Delete = new()
-            {
-                Deleted = result.DeletedCount,
-                PrevKvs = { result.Previous.Select(ResponseTranslation.Pair) },
-            },
+            Delete = DataReplies.Delete(result),
         };
     }
 
@@ -215,7 +202,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
             Counter = result.Counter,
             AppliedCount = result.AppliedCount,
             HasRivals = result.HasRivals,
-            Txn = ResponseTranslation.Txn(result, header: null),
+            Txn = DataReplies.Transaction(result),
         };
         if (result.PlacesAhead is { } ahead)
         {

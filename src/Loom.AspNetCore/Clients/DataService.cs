@@ -1,21 +1,20 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Calls;
+using Loom.AspNetCore.Calls.Admission;
 using Loom.AspNetCore.Counting;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Admission;
 using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
 using Loom.Core.Model;
 using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Raft.Model;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;
 
 /// <summary>
-/// Serves loom.v1.Data, the gRPC service that Loom.Client calls. As with etcd's API, each call goes through the
-/// caller's view of the store, which checks the caller's rights.
+/// Serves loom.v1.Data, the gRPC service that Loom.Client calls. Each call goes through the caller's view of the store,
+/// which checks the caller's rights.
 /// </summary>
 internal sealed class DataService(
     ILoomReplica store,
@@ -24,7 +23,7 @@ internal sealed class DataService(
     NodeAddresses addresses,
     OpenStreams streams,
     HealthProbe health,
-    HeaderSource headers,
+    ClientPositions positions,
     CallMetrics metrics,
     TimeSpan electionTimeout
 ) : Data.DataBase
@@ -122,7 +121,7 @@ internal sealed class DataService(
     {
         StoreHistory history = HistoryOf(context);
         DataBatch batch = new(callers.For(context), context, responses, metrics);
-        return batch.RunAsync(request, responseStream, () => headers.Positions.After(history));
+        return batch.RunAsync(request, responseStream, () => positions.After(history));
     }
 
     public override async Task<PaceResponse> Pace(PaceRequest request, ServerCallContext context)
@@ -132,21 +131,41 @@ internal sealed class DataService(
         return new PaceResponse { AllowedMicroseconds = allowed.Ticks / TimeSpan.TicksPerMicrosecond };
     }
 
-    public override async Task<Wire.LeaseKeepAliveResponse> Renew(RenewRequest request, ServerCallContext context)
+    public override async Task<RenewResponse> Renew(RenewRequest request, ServerCallContext context)
     {
         LeaseRenewal lease = await callers
             .For(context)
             .Leases.HeartbeatAsync(new LeaseId(request.Lease), request.SilenceMs, CancellationToken.None);
-        return new Wire.LeaseKeepAliveResponse
+        return new RenewResponse { Revision = lease.Revision.Number, Seconds = (long)lease.TimeToLive.TotalSeconds };
+    }
+
+    public override async Task<GetLeaseResponse> GetLease(GetLeaseRequest request, ServerCallContext context)
+    {
+        LeaseState lease = await callers
+            .For(context)
+            .Leases.GetAsync(new LeaseId(request.Lease), request.IncludeKeys, CancellationToken.None);
+        return new GetLeaseResponse
         {
-            Header = new Wire.ResponseHeader { Revision = lease.Revision.Number },
-            ID = lease.Id.Number,
-            TTL = (long)lease.TimeToLive.TotalSeconds,
+            Revision = lease.Revision.Number,
+            Exists = lease.Exists,
+            RemainingSeconds = (long)lease.Remaining.TotalSeconds,
+            GrantedSeconds = (long)lease.TimeToLive.TotalSeconds,
+            Keys = { lease.Keys.Select(UnsafeByteOperations.UnsafeWrap) },
+        };
+    }
+
+    public override async Task<ListLeasesResponse> ListLeases(ListLeasesRequest request, ServerCallContext context)
+    {
+        LeaseList list = await callers.For(context).Leases.ListAsync(CancellationToken.None);
+        return new ListLeasesResponse
+        {
+            Revision = list.Revision.Number,
+            Leases = { list.Ids.Select(id => id.Number) },
         };
     }
 
     public override Task Watch(
-        Wire.WatchCreateRequest request,
+        WatchRequest request,
         IServerStreamWriter<WatchNews> responseStream,
         ServerCallContext context
     ) =>

@@ -1,9 +1,7 @@
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Admission;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.AspNetCore.Calls.Admission;
 using Loom.Client.Protos;
 using Loom.Core.Model;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;
 
@@ -18,18 +16,18 @@ internal static class DataWatch
         ILoomReplica caller,
         StoreHistory history,
         CallTicket? ticket,
-        Wire.WatchCreateRequest request,
+        WatchRequest request,
         IServerStreamWriter<WatchNews> responses,
         CancellationToken ending
     )
     {
-        if (request.HasUnknownFields || !request.Filters.All(Enum.IsDefined))
+        if (request.HasUnknownFields)
         {
             throw DataDecoding.UnknownField();
         }
 
         await using LoomWatchStream watches = caller.OpenWatches(ticket?.Watches);
-        watches.Add(0, WatchTranslation.Query(request));
+        watches.Add(0, QueryOf(request));
         long told = request.StartRevision - 1;
         await TellAsync(new WatchNews { Revision = told, Bookmark = true });
         WatchBookmarks bookmarks = new(watches);
@@ -62,6 +60,16 @@ internal static class DataWatch
         }
     }
 
+    private static WatchQuery QueryOf(WatchRequest request) =>
+        new(new KeyRange(request.Key.Memory, request.RangeEnd.Memory))
+        {
+            From = new Revision(request.StartRevision),
+            IncludePuts = !request.SkipPuts,
+            IncludeDeletes = !request.SkipDeletes,
+            IncludePrevious = request.IncludePrevious,
+            IncludeProgress = request.IncludeProgress,
+        };
+
     private static WatchNews NewsOf(WatchMessage message)
     {
         if (message.End is WatchCompactedException end)
@@ -80,7 +88,7 @@ internal static class DataWatch
             CurrentRevision = batch.StoreRevision.Number,
             History = batch.IsCatchingUp,
             Bookmark = message.Watch is null,
-            Events = { batch.Events.Select(WatchTranslation.Event) },
+            Events = { batch.Events.Select(DataReplies.Change) },
         };
     }
 }

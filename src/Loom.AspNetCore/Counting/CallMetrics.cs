@@ -20,6 +20,12 @@ internal sealed class CallMetrics(bool measuresTime)
     private long received;
     private long sent;
 
+    /// <summary>The bytes of the requests of all unary calls so far.</summary>
+    public long ReceivedBytes => Interlocked.Read(ref received);
+
+    /// <summary>The bytes of the responses of all unary calls so far.</summary>
+    public long SentBytes => Interlocked.Read(ref sent);
+
     /// <summary>
     /// Counts the start of a gRPC call in the metrics. The caller must call <c>End</c> on the returned value when the
     /// call ends.
@@ -72,17 +78,6 @@ internal sealed class CallMetrics(bool measuresTime)
                 text.Histogram("grpc_server_handling_seconds", method.Time, method.Labels);
             }
         }
-
-        text.Counter(
-            "etcd_network_client_grpc_received_bytes_total",
-            "The total number of bytes received from grpc clients (messages of unary calls).",
-            Interlocked.Read(ref received)
-        );
-        text.Counter(
-            "etcd_network_client_grpc_sent_bytes_total",
-            "The total number of bytes sent to grpc clients (messages of unary calls).",
-            Interlocked.Read(ref sent)
-        );
     }
 
     /// <summary>

@@ -2,8 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Gateway;
+using Loom.AspNetCore.Calls;
 
 namespace Loom.AspNetCore.Dashboard;
 

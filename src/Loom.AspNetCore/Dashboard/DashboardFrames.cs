@@ -2,8 +2,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Doctor;
-using Loom.AspNetCore.Etcd;
 using Loom.Raft;
 using Loom.Store.Inspection;
 

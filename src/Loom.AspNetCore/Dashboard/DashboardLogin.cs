@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Admission;
+using Loom.AspNetCore.Calls;
+using Loom.AspNetCore.Calls.Admission;
 
 namespace Loom.AspNetCore.Dashboard;
 

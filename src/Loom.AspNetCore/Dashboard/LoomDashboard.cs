@@ -3,9 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using DotNext.Threading;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Gateway;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.AspNetCore.Calls;
+using Loom.Client.Translation;
 
 namespace Loom.AspNetCore.Dashboard;
 
@@ -229,7 +228,7 @@ internal sealed class LoomDashboard
         };
         if (exception is LoomException { Code: LoomErrorCode code })
         {
-            response.Headers[EtcdError.CodeTrailer] = LoomError.NameOf(code);
+            response.Headers[CallMetadata.CodeTrailer] = LoomError.NameOf(code);
         }
 
         response.ContentType = "text/plain; charset=utf-8";

@@ -1,12 +1,11 @@
 using System.Text;
 using System.Text.Json;
-using Loom.AspNetCore.Etcd;
 using Loom.Platform;
 
 namespace Loom.AspNetCore.Health;
 
 /// <summary>
-/// Maps etcd's plain HTTP endpoints: /health, /livez and /readyz (with a path for each check below them), and /version.
+/// Maps /health, /livez and /readyz (with a path for each check below them). They respond in the formats of etcd.
 /// </summary>
 internal static class HealthEndpoints
 {
@@ -28,15 +27,6 @@ internal static class HealthEndpoints
 
     public static void MapHealth(this IEndpointRouteBuilder routes, HealthProbe probe)
     {
-        EtcdVersion version = routes.ServiceProvider.GetRequiredService<EtcdVersion>();
-        Map(routes, "/version", context =>
-            WriteAsync(
-                context,
-                200,
-                "application/json",
-                $$"""{"etcdserver":"{{version.Server}}","etcdcluster":"{{version.Line}}.0","loom":"{{NodeVersion.Text}}"}"""
-            )
-        );
         Map(routes, "/health", context => HealthAsync(context, probe));
         routes.MapLiveAndReady(probe);
     }

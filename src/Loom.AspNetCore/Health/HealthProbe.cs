@@ -1,5 +1,3 @@
-using Loom.AspNetCore.Etcd.Translation;
-
 namespace Loom.AspNetCore.Health;
 
 /// <summary>
@@ -43,7 +41,7 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
     private LoomStatus? Status => IsOpen ? store.Status : null;
 
     /// <summary>
-    /// Returns etcd's name for an active alarm that makes calls of clients fail here, or null if there is none. Alarms
+    /// Returns the name of an active alarm that makes calls of clients fail here, or null if there is none. Alarms
     /// for which <paramref name="isExcluded"/> returns true are ignored.
     /// </summary>
     public string? Alarm(Func<string, bool> isExcluded)
@@ -54,12 +52,10 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
         }
 
         // A low disk is reported only where it makes puts fail, and not on every member.
-        return AlarmTranslation
-            .All([.. status.Alarms.Where(alarm => alarm.Kind != AlarmKind.LowDisk)])
-            .Select(alarm => AlarmTranslation.Name(alarm.Alarm))
-            .Concat(
-                status.LowDiskReason is null ? [] : [AlarmTranslation.Name(Loom.Client.Protos.Etcd.AlarmType.Nospace)]
-            )
+        return status
+            .Alarms.Where(alarm => alarm.Kind is AlarmKind.NoSpace or AlarmKind.Corrupt)
+            .Select(alarm => alarm.Kind == AlarmKind.Corrupt ? "CORRUPT" : "NOSPACE")
+            .Concat(status.LowDiskReason is null ? [] : ["NOSPACE"])
             .FirstOrDefault(name => !isExcluded(name));
     }
 

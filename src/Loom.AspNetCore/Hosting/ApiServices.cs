@@ -1,10 +1,9 @@
 using Grpc.Reflection;
 using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Calls;
+using Loom.AspNetCore.Calls.Admission;
 using Loom.AspNetCore.Clients;
 using Loom.AspNetCore.Counting;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Admission;
-using Loom.AspNetCore.Etcd.Gateway;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Metrics;
 
@@ -26,7 +25,6 @@ internal static class ApiServices
         CallMetrics calls = new(settings.ExtensiveMetrics);
         services.AddSingleton(calls);
         services.AddSingleton(settings.Limits);
-        services.AddSingleton(settings.EtcdVersion);
         services.AddSingleton(new NodeAddresses());
         services.AddSingleton(
             new ResponseBudget(settings.Limits.ResponseMemoryBytes, settings.Limits.QueueTimeout)
@@ -40,14 +38,15 @@ internal static class ApiServices
         }
 
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<HealthProbe>(provider, store()));
-        services.AddSingleton(_ => new HeaderSource(store()));
-        services.AddSingleton(_ => new FormationGate(store(), settings.ElectionTimeout));
-        services.AddSingleton(_ => new NodeMetrics(store(), settings.DataDirectory, calls, settings.EtcdVersion));
+        services.AddSingleton(_ => new MemberFacts(store()));
+        services.AddSingleton(_ => new ClientPositions(store()));
+        services.AddSingleton(_ => new FormationGate(store(), settings.ElectionTimeout, settings.Adapter));
+        services.AddSingleton(_ => new MeterReadings(settings.DataDirectory));
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<NodeMetrics>(provider, store()));
         services.AddSingleton(provider => new Callers(store(), provider.GetRequiredService<Logins>()));
-        services.AddSingleton<EtcdCalls>();
+        services.AddSingleton<CallInterceptor>();
         services.AddSingleton<LeaderLoss>();
         services.AddSingleton<OpenStreams>();
-        services.AddSingleton<SharedClaims>();
         services.AddSingleton<RefusedLogins>();
         services.AddSingleton(_ => new LoginPace(TimeProvider.System));
         services.AddSingleton<Logins>();
@@ -61,18 +60,11 @@ internal static class ApiServices
         ));
         services.AddSingleton<CallGate>();
 
-        services.AddSingleton<KvService>();
-        services.AddSingleton<ShortCalls>();
-        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<WatchService>(provider, store()));
-        services.AddSingleton<LeaseService>();
-        services.AddSingleton<LockService>();
-        services.AddSingleton<ElectionService>();
         services.AddSingleton<WritesService>();
-        services.AddSingleton<MaintenanceService>();
-        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClusterService>(provider, store()));
         services.AddSingleton<InspectionService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClientPort>(provider, store(), settings));
-        services.AddSingleton<AuthService>();
+        services.AddSingleton<UpkeepService>();
+        services.AddSingleton<UsersService>();
         services.AddSingleton<EventsService>();
         services.AddSingleton<AuditService>();
         services.AddSingleton<ImportService>();
@@ -81,13 +73,19 @@ internal static class ApiServices
             ActivatorUtilities.CreateInstance<DataService>(provider, store(), settings.ElectionTimeout)
         );
         services.AddSingleton<GrpcHealthService>();
-        services.AddSingleton(new ReflectionServiceImpl(GrpcServices.All));
-        services.AddSingleton(new ReflectionV1ServiceImpl(GrpcServices.All));
+        services.AddSingleton(new ReflectionServiceImpl(GrpcServices.With(settings.Adapter)));
+        services.AddSingleton(new ReflectionV1ServiceImpl(GrpcServices.With(settings.Adapter)));
+        if (settings.Adapter is { } adapter)
+        {
+            services.AddSingleton(adapter);
+            adapter.AddServices(services, store);
+        }
+
         services.AddGrpc(options =>
         {
             options.MaxReceiveMessageSize = settings.Limits.MaxMessageBytes;
             options.MaxSendMessageSize = null;
-            options.Interceptors.Add<EtcdCalls>();
+            options.Interceptors.Add<CallInterceptor>();
         });
     }
 
@@ -96,16 +94,10 @@ internal static class ApiServices
     /// </summary>
     public static void MapGrpcApi(this IEndpointRouteBuilder routes)
     {
-        routes.MapGrpcService<KvService>();
-        routes.MapGrpcService<WatchService>();
-        routes.MapGrpcService<LeaseService>();
-        routes.MapGrpcService<LockService>();
-        routes.MapGrpcService<ElectionService>();
         routes.MapGrpcService<WritesService>();
-        routes.MapGrpcService<MaintenanceService>();
-        routes.MapGrpcService<ClusterService>();
         routes.MapGrpcService<InspectionService>();
-        routes.MapGrpcService<AuthService>();
+        routes.MapGrpcService<UpkeepService>();
+        routes.MapGrpcService<UsersService>();
         routes.MapGrpcService<EventsService>();
         routes.MapGrpcService<AuditService>();
         routes.MapGrpcService<ImportService>();
@@ -114,31 +106,26 @@ internal static class ApiServices
         routes.MapGrpcService<GrpcHealthService>();
         routes.MapGrpcService<ReflectionServiceImpl>();
         routes.MapGrpcService<ReflectionV1ServiceImpl>();
+        routes.ServiceProvider.GetService<IApiAdapter>()?.MapGrpc(routes);
     }
 
     /// <summary>
-    /// Maps the plain HTTP endpoints: health, metrics, probes and the JSON gateway. Call it after
+    /// Maps the plain HTTP endpoints: health, metrics, probes and those of the adapter. Call it after
     /// <see cref="MapGrpcApi"/>.
     /// </summary>
     /// <param name="routes">The routes to add to. Their service provider must have the services of
     /// <see cref="AddApi"/>.</param>
     /// <param name="store">The store that is served.</param>
     /// <param name="bodies">The middleware for gRPC's bodies, which is told here which methods there are.</param>
-    /// <param name="gateway">The JSON gateway, or null if it is turned off.</param>
-    public static void MapHttpApi(
-        this IEndpointRouteBuilder routes,
-        ILoomReplica store,
-        CallBodies bodies,
-        JsonGateway? gateway
-    )
+    public static void MapHttpApi(this IEndpointRouteBuilder routes, ILoomReplica store, CallBodies bodies)
     {
         HealthProbe health = routes.ServiceProvider.GetRequiredService<HealthProbe>();
         routes.MapHealth(health);
         routes.ServiceProvider.GetRequiredService<NodeMetrics>().Map(routes);
         routes.MapBalancer(new BalancerProbe(store, health));
         Endpoint[] served = [.. routes.DataSources.SelectMany(source => source.Endpoints)];
-        bodies.Bind(served, GrpcServices.All);
-        gateway?.Map(routes);
-        gateway?.Bind(served);
+        IApiAdapter? adapter = routes.ServiceProvider.GetService<IApiAdapter>();
+        bodies.Bind(served, GrpcServices.With(adapter));
+        adapter?.MapHttp(routes, served);
     }
 }

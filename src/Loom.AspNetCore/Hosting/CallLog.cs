@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Admission;
+using Loom.AspNetCore.Calls.Admission;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Options;
 

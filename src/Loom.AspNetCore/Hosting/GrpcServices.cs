@@ -1,7 +1,6 @@
 using Grpc.Reflection.V1Alpha;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using ServiceDescriptor = Google.Protobuf.Reflection.ServiceDescriptor;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Hosting;
 
@@ -12,25 +11,21 @@ namespace Loom.AspNetCore.Hosting;
 /// </summary>
 internal static class GrpcServices
 {
-    public static IReadOnlyList<ServiceDescriptor> All { get; } =
+    private static readonly ServiceDescriptor[] Own =
     [
-        Wire.KV.Descriptor,
-        Wire.Watch.Descriptor,
-        Wire.Lease.Descriptor,
-        Wire.Locks.Lock.Descriptor,
-        Wire.Election.Descriptor,
         Loom.Client.Protos.Admin.Writes.Descriptor,
-        Wire.Maintenance.Descriptor,
-        Wire.Cluster.Descriptor,
         Loom.Client.Protos.Admin.Examination.Descriptor,
-        Wire.Auth.Descriptor,
         Loom.Client.Protos.Admin.Events.Descriptor,
         Loom.Client.Protos.Admin.Audit.Descriptor,
         Loom.Client.Protos.Admin.Import.Descriptor,
         Loom.Client.Protos.Admin.Cluster.Descriptor,
+        Loom.Client.Protos.Admin.Upkeep.Descriptor,
         Client.Protos.Data.Descriptor,
+        Client.Protos.Users.Descriptor,
         Loom.Client.Protos.Health.Descriptor,
         ServerReflection.Descriptor,
         Grpc.Reflection.V1.ServerReflection.Descriptor,
     ];
+
+    public static IReadOnlyList<ServiceDescriptor> With(IApiAdapter? adapter) => [.. adapter?.Services ?? [], .. Own];
 }

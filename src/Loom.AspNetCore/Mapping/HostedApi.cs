@@ -1,10 +1,8 @@
 using Grpc.AspNetCore.Server;
 using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Calls;
+using Loom.AspNetCore.Calls.Admission;
 using Loom.AspNetCore.Dashboard;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Admission;
-using Loom.AspNetCore.Etcd.Gateway;
-using Loom.AspNetCore.Etcd.Translation;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Hosting;
 using Loom.AspNetCore.Metrics;
@@ -42,6 +40,8 @@ internal sealed class HostedApi : IAsyncDisposable
     private readonly ServiceProvider services;
     private readonly SharedServices shared;
     private readonly CallBodies bodies;
+    private readonly CallGate gate;
+    private readonly IApiAdapter? adapter;
     private readonly RouteEndpoint[] served;
 
     public HostedApi(IServiceProvider host, ClientEndpoint endpoint)
@@ -49,16 +49,18 @@ internal sealed class HostedApi : IAsyncDisposable
         this.endpoint = endpoint;
         store = Stores.Find(host, endpoint.StoreName);
         LoomOptions options = host.GetRequiredService<IOptionsMonitor<LoomOptions>>().Get(endpoint.Key);
-        ApiSettings settings = SettingsOf(options);
+        ApiSettings settings = SettingsOf(options) with { Adapter = host.GetKeyedService<IApiAdapter>(endpoint.Key) };
+        adapter = settings.Adapter;
         services = CreateServices(host, settings, store);
         services.GetRequiredService<NodeAddresses>().Advertised = options.AdvertiseClientUrls;
         shared = new SharedServices(services);
 
         RequestBudget budget = services.GetRequiredService<RequestBudget>();
         bodies = services.GetRequiredService<CallBodies>();
+        gate = services.GetRequiredService<CallGate>();
         OwnRoutes routes = new(services);
         routes.MapGrpcApi();
-        routes.MapHttpApi(store, bodies, new JsonGateway(settings.Limits, budget));
+        routes.MapHttpApi(store, bodies);
         if (
             host.GetRequiredService<IOptionsMonitor<LoomDashboardOptions>>().Get(endpoint.Key) is { Enabled: true } page
         )
@@ -96,7 +98,7 @@ internal sealed class HostedApi : IAsyncDisposable
             bool isApi =
                 method.Length > 0
                 || pattern.RawText == LoomDashboard.Route
-                || JsonGateway.Routes.Contains(pattern.RawText);
+                || adapter?.Serves(pattern.RawText!) == true;
             if (!IsProbe(pattern.RawText!))
             {
                 serve = OnlyWhenOpen(serve, isCall: isApi && pattern.RawText != LoomDashboard.Route);
@@ -132,7 +134,7 @@ internal sealed class HostedApi : IAsyncDisposable
         new(
             options.DataDirectory,
             options.ElectionTimeout,
-            new EtcdLimits
+            new ApiLimits
             {
                 MaxTxnOperations = options.MaxTransactionOperations,
                 MaxRequestBytes = options.MaxRequestBytes,
@@ -171,7 +173,7 @@ internal sealed class HostedApi : IAsyncDisposable
             }
 
             return isCall
-                ? CallGate.RefuseAsync(context, EtcdError.From(NodeErrors.StillOpening(progress)))
+                ? gate.RefuseAsync(context, CallErrors.From(NodeErrors.StillOpening(progress)))
                 : HealthEndpoints.WriteTextAsync(context, StatusCodes.Status503ServiceUnavailable, progress + "\n");
         };
 
@@ -191,13 +193,12 @@ internal sealed class HostedApi : IAsyncDisposable
         {
             // A member without data cannot tell yet, so its clients must try again or go to another one.
             bool canTell = state is { IsAwaited: false };
-            return CallGate.RefuseAsync(
+            return gate.RefuseAsync(
                 context,
-                canTell ? EndpointProtection.NoAuthorization() : EtcdError.Refused(LoomErrorCode.NotInitialized)
+                canTell ? EndpointProtection.NoAuthorization() : CallErrors.Refused(LoomErrorCode.NotInitialized)
             );
         }
 
-        CallGate gate = services.GetRequiredService<CallGate>();
         return state is not null ? gate.RunAsync(context, serve) : gate.RunBeforeOpenAsync(context, serve);
     }
 

@@ -73,8 +73,8 @@ internal static class AttemptFailure
                 or RpcException { StatusCode: StatusCode.Cancelled };
 
     /// <summary>
-    /// Interprets a failure that lacks Loom's error trailers, such as a response of etcd. Only some statuses prove that
-    /// nothing was applied.
+    /// Interprets a failure that lacks Loom's error trailers, such as a response of the etcd from which
+    /// <c>loom import</c> reads. Only some statuses prove that nothing was applied.
     /// </summary>
     /// <returns>The error, or null if the status is not one that this method knows.</returns>
     private static LoomException? RefusalOf(RpcException failure)

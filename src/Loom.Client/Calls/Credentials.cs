@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
+using Loom.Client.Protos;
 using Loom.Client.Translation;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Calls;
 
@@ -35,7 +35,7 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
     /// <summary>The headers that each call carries, or null if <see cref="LogInAsync"/> must be called first.</summary>
     public Metadata? Headers => Volatile.Read(ref headers);
 
-    public static ValueTask<Wire.AuthenticateResponse> AuthenticateAsync(
+    public static ValueTask<LogInResponse> AuthenticateAsync(
         CallRunner runner,
         ClientCall call,
         string user,
@@ -45,9 +45,9 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         runner.RunAsync(
             call,
             new Credentials(token: null),
-            new Wire.AuthenticateRequest { Name = user, Password = password },
+            new LogInRequest { User = user, Password = password },
             (server, request, options) =>
-                new Wire.Auth.AuthClient(server.Invoker).AuthenticateAsync(
+                new Users.UsersClient(server.Invoker).LogInAsync(
                     request,
                     allowsLocal
                         ? options.WithHeaders([.. options.Headers!, new(CallMetadata.AllowLocalLogin, "true")])

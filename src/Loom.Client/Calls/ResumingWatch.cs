@@ -3,7 +3,6 @@ using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Calls;
 
@@ -14,7 +13,7 @@ namespace Loom.Client.Calls;
 /// <param name="core">The shared state of the client.</param>
 /// <param name="caller">The credentials of the watcher.</param>
 /// <param name="request">What to watch. It must have a start revision.</param>
-internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.WatchCreateRequest request)
+internal sealed class ResumingWatch(ClientCore core, Credentials caller, WatchRequest request)
 {
     private const int MaxLogins = 3;
 
@@ -67,7 +66,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
             (ServerConnection server, Metadata headers) = await ConnectAsync(token).ConfigureAwait(false);
             using Stream stream = new(
                 server,
-                IsStrict ? [.. headers, new("hasleader", "true")] : headers,
+                IsStrict ? [.. headers, new(CallMetadata.RequireLeader, "true")] : headers,
                 NextRequest(),
                 History,
                 token
@@ -96,8 +95,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     /// revision early, so that the server refuses if that one is gone: of the compacted revision itself, a server has
     /// only each key's last change (rule S2).
     /// </summary>
-    private Wire.WatchCreateRequest NextRequest() =>
-        new(request) { StartRevision = next > 1 && IsStrict ? next - 1 : next };
+    private WatchRequest NextRequest() => new(request) { StartRevision = next > 1 && IsStrict ? next - 1 : next };
 
     /// <summary>
     /// Advances the watch's next revision past a message from the server, and removes from the message the events that
@@ -112,9 +110,9 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
             throw new WatchCompactedException((LoomErrorCode)end.Code, end.Message, new Revision(news.Revision));
         }
 
-        if (news.Events is [{ } first, ..] && first.Kv.ModRevision < next)
+        if (news.Events is [{ } first, ..] && first.Pair.ModRevision < next)
         {
-            Wire.Event[] fresh = [.. news.Events.Where(change => change.Kv.ModRevision >= next)];
+            KeyChange[] fresh = [.. news.Events.Where(change => change.Pair.ModRevision >= next)];
             news.Events.Clear();
             news.Events.Add(fresh);
             news.Bookmark = fresh.Length == 0;
@@ -183,7 +181,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     private sealed class Stream(
         ServerConnection server,
         Metadata headers,
-        Wire.WatchCreateRequest request,
+        WatchRequest request,
         ClientHistory history,
         CancellationToken token
     ) : IDisposable

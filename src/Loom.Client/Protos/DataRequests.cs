@@ -1,6 +1,6 @@
 namespace Loom.Client.Protos;
 
-// Additions to the classes that protoc generates from data.proto. The parser keeps the fields that it does not know in
+// Additions to the classes that protoc generates from loom.v1. The parser keeps the fields that it does not know in
 // _unknownFields, which only the class itself can see. A server must refuse such a request (rule P9).
 
 internal sealed partial class ReadRequest
@@ -41,6 +41,36 @@ internal sealed partial class BatchRequest
 }
 
 internal sealed partial class BatchItem
+{
+    public bool HasUnknownFields => _unknownFields is not null;
+}
+
+internal sealed partial class GrantWrite
+{
+    public bool HasUnknownFields => _unknownFields is not null;
+}
+
+internal sealed partial class RevokeWrite
+{
+    public bool HasUnknownFields => _unknownFields is not null;
+}
+
+internal sealed partial class CompactWrite
+{
+    public bool HasUnknownFields => _unknownFields is not null;
+}
+
+internal sealed partial class WatchRequest
+{
+    public bool HasUnknownFields => _unknownFields is not null;
+}
+
+internal sealed partial class UsersChange
+{
+    public bool HasUnknownFields => _unknownFields is not null || Permission is { HasUnknownFields: true };
+}
+
+internal sealed partial class RangePermission
 {
     public bool HasUnknownFields => _unknownFields is not null;
 }

@@ -18,13 +18,13 @@ internal static class CallMetadata
     public const string Position = "loom-position";
 
     /// <summary>
-    /// The header that makes a change of password fail for a user who was created without one. Without it, the change
-    /// succeeds and sets no password, as in etcd.
+    /// The header by which a caller asks for an error instead of a response from a member that knows no leader. Its
+    /// value is "true". etcd's clients send the same.
     /// </summary>
-    public const string RequirePassword = "loom-require-password";
+    public const string RequireLeader = "hasleader";
 
     /// <summary>
-    /// The header by which a caller of Authenticate accepts a token that is valid only on the member that it calls.
+    /// The header by which a caller that logs in accepts a token that is valid only on the member that it calls.
     /// </summary>
     public const string AllowLocalLogin = "loom-allow-local-login";
 

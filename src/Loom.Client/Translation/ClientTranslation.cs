@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Loom.Client.Protos;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Translation;
 
@@ -10,57 +9,50 @@ namespace Loom.Client.Translation;
 /// </summary>
 internal static class ClientTranslation
 {
-    public static Wire.WatchCreateRequest Request(WatchQuery query) =>
+    public static WatchRequest Request(WatchQuery query) =>
         new()
         {
             Key = Bytes(query.Range.Start),
             RangeEnd = Bytes(query.Range.End),
             StartRevision = query.From.Number,
-            PrevKv = query.IncludePrevious,
-            ProgressNotify = query.IncludeProgress,
-            Filters =
-            {
-                query.IncludePuts ? [] : [Wire.WatchCreateRequest.Types.FilterType.Noput],
-                query.IncludeDeletes ? [] : [Wire.WatchCreateRequest.Types.FilterType.Nodelete],
-            },
+            IncludePrevious = query.IncludePrevious,
+            IncludeProgress = query.IncludeProgress,
+            SkipPuts = !query.IncludePuts,
+            SkipDeletes = !query.IncludeDeletes,
         };
 
-    public static TransactionResult Result(Wire.TxnResponse response, Revision revision, bool deduplicated = false) =>
+    public static TransactionResult Result(TransactionReply reply, Revision revision, bool deduplicated = false) =>
         new()
         {
             Revision = revision,
-            Succeeded = response.Succeeded,
-            Results = [.. response.Responses.Select(result => Result(result, revision))],
+            Succeeded = reply.Succeeded,
+            Results = [.. reply.Results.Select(Result)],
             WasConfirmedByRetry = deduplicated,
         };
 
-    public static RangeResult Result(Wire.RangeResponse response, Revision revision) =>
+    public static RangeResult Result(RangeReply reply, Revision revision) =>
         new()
         {
             Revision = revision,
-            KeyValues = Pairs(response.Kvs),
-            HasMore = response.More,
-            TotalCount = response.Count,
+            KeyValues = Pairs(reply.Pairs),
+            HasMore = reply.HasMore,
+            TotalCount = reply.TotalCount,
         };
 
-    public static PutResult Result(Wire.PutResponse response, Revision revision, bool deduplicated = false) =>
+    public static PutResult Result(PutReply reply, Revision revision, bool deduplicated = false) =>
         new()
         {
             Revision = revision,
-            Previous = response.PrevKv is null ? null : Pair(response.PrevKv),
+            Previous = reply.Previous is null ? null : Pair(reply.Previous),
             WasConfirmedByRetry = deduplicated,
         };
 
-    public static DeleteResult Result(
-        Wire.DeleteRangeResponse response,
-        Revision revision,
-        bool deduplicated = false
-    ) =>
+    public static DeleteResult Result(DeleteReply reply, Revision revision, bool deduplicated = false) =>
         new()
         {
             Revision = revision,
-            DeletedCount = response.Deleted,
-            Previous = Pairs(response.PrevKvs),
+            DeletedCount = reply.DeletedCount,
+            Previous = Pairs(reply.Previous),
             WasConfirmedByRetry = deduplicated,
         };
 
@@ -71,32 +63,28 @@ internal static class ClientTranslation
             IsCatchingUp = news.History,
         };
 
-    private static WatchEvent Event(Wire.Event change) =>
+    private static WatchEvent Event(KeyChange change) =>
         new(
-            change.Type == Wire.Event.Types.EventType.Put ? WatchEventKind.Put : WatchEventKind.Delete,
-            Pair(change.Kv),
-            change.PrevKv is null ? null : Pair(change.PrevKv)
+            change.IsDelete ? WatchEventKind.Delete : WatchEventKind.Put,
+            Pair(change.Pair),
+            change.Previous is null ? null : Pair(change.Previous)
         );
 
-    private static OperationResult Result(Wire.ResponseOp result, Revision outer) =>
-        result switch
+    private static OperationResult Result(OperationReply reply)
+    {
+        Revision revision = new(reply.Revision);
+        return reply switch
         {
-            { ResponseRange: { } range } => Result(range, At(range.Header, outer)),
-            { ResponsePut: { } put } => Result(put, At(put.Header, outer)),
-            { ResponseDeleteRange: { } delete } => Result(delete, At(delete.Header, outer)),
-            _ => Result(result.ResponseTxn, At(result.ResponseTxn.Header, outer)),
+            { Range: { } range } => Result(range, revision),
+            { Put: { } put } => Result(put, revision),
+            { Delete: { } delete } => Result(delete, revision),
+            _ => Result(reply.Txn, revision),
         };
+    }
 
-    /// <summary>
-    /// Returns the revision in an operation's header, which is the revision after that operation. It falls back to
-    /// <paramref name="outer"/>, because in etcd's API a nested transaction has no revision.
-    /// </summary>
-    private static Revision At(Wire.ResponseHeader? header, Revision outer) =>
-        header is { Revision: > 0 } ? new Revision(header.Revision) : outer;
+    private static KeyValue[] Pairs(RepeatedField<StoredPair> pairs) => [.. pairs.Select(Pair)];
 
-    private static KeyValue[] Pairs(RepeatedField<Wire.KeyValue> pairs) => [.. pairs.Select(Pair)];
-
-    private static KeyValue Pair(Wire.KeyValue pair) =>
+    private static KeyValue Pair(StoredPair pair) =>
         new(
             pair.Key.Memory,
             pair.Value.Memory,

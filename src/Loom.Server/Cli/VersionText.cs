@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
-using Loom.AspNetCore.Etcd;
+using Loom.Etcd.Hosting;
+using Loom.Etcd.Services;
 using Loom.Platform;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;

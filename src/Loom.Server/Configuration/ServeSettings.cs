@@ -1,8 +1,9 @@
 using System.Net;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Tokens;
+using Loom.AspNetCore.Calls;
+using Loom.AspNetCore.Calls.Tokens;
 using Loom.Client.Options;
 using Loom.Core.Options;
+using Loom.Etcd.Services;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
@@ -25,7 +26,7 @@ internal sealed record ServeSettings
     /// <summary>The URLs that serve only the metrics and the health checks.</summary>
     public IReadOnlyList<string> ListenMetricsUrls { get; init; } = [];
 
-    public EtcdLimits Limits { get; init; } = new();
+    public ApiLimits Limits { get; init; } = new();
 
     /// <summary>Whether <c>/metrics</c> also reports the durations of calls.</summary>
     public bool ExtensiveMetrics { get; init; }
@@ -116,7 +117,7 @@ internal sealed record ServeSettings
             );
         }
 
-        EtcdLimits limits = new()
+        ApiLimits limits = new()
         {
             MaxTxnOperations = sources.Number<int>("max-txn-ops"),
             MaxRequestBytes = sources.Number<int>("max-request-bytes"),

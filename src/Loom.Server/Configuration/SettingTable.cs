@@ -1,4 +1,5 @@
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Services;
 using Loom.Raft.Options;
 using Loom.Store.Model;
 using static Loom.Server.Configuration.SettingKind;
@@ -26,8 +27,8 @@ internal static class SettingTable
             $"{RaftOptionTable.AdvertiseClientUrls.Help}; by default the listen URLs"
         ),
         Setting.Of("max-txn-ops", Integer, StoreOptionTable.MaxTransactionOperations),
-        Setting.Of("max-request-bytes", SettingKind.Bytes, EtcdLimits.RequestBytes),
-        Setting.Of("response-memory-bytes", SettingKind.Bytes, EtcdLimits.ResponseMemory),
+        Setting.Of("max-request-bytes", SettingKind.Bytes, ApiLimits.RequestBytes),
+        Setting.Of("response-memory-bytes", SettingKind.Bytes, ApiLimits.ResponseMemory),
         Setting.Of("max-concurrent-streams", Integer, NodeOptionTable.MaxConcurrentStreams),
         Setting.Of("grpc-keepalive-interval", Duration, NodeOptionTable.KeepAliveInterval),
         Setting.Of("grpc-keepalive-timeout", Duration, NodeOptionTable.KeepAliveTimeout),

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Loom.AspNetCore.Etcd.Tokens;
+using Loom.AspNetCore.Calls.Tokens;
 using Loom.Core.Options;
 using Loom.Platform;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.Core.Options;
 using Loom.Raft.Options;
 using Loom.S3;
@@ -21,7 +21,7 @@ internal static class StoreSettings
         SettingSources sources,
         IReadOnlyList<InitialMember> cluster,
         InitialMember? self,
-        EtcdLimits limits
+        ApiLimits limits
     )
     {
         (TimeSpan compactionPeriod, long compactionRevisions) = AutoCompactionText.Parse(sources);

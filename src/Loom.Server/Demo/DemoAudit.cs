@@ -1,7 +1,6 @@
 using System.IO.Hashing;
-using Loom.Client.Protos.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Store.Inspection;
-using static Loom.Client.Protos.Etcd.Maintenance;
 
 namespace Loom.Server.Demo;
 
@@ -164,10 +163,10 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
     {
         try
         {
-            HashKVRequest request = new() { Revision = revision };
+            StateHashRequest request = new() { Revision = revision };
             return (
                 await node.CallAsync(
-                    (invoker, options) => new MaintenanceClient(invoker).HashKVAsync(request, options),
+                    (invoker, options) => new Upkeep.UpkeepClient(invoker).HashAsync(request, options),
                     token
                 )
             ).Hash;

@@ -1,4 +1,4 @@
-using Loom.Client.Protos.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Store.Inspection;
 
@@ -65,7 +65,7 @@ internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
         {
             await from.CallAsync(
                 (invoker, options) =>
-                    new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(new() { TargetID = next.Id }, options),
+                    new Upkeep.UpkeepClient(invoker).TransferLeadershipAsync(new() { Member = next.Id }, options),
                 token,
                 TimeSpan.FromSeconds(5)
             );

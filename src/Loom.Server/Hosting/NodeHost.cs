@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
+using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Doctor;
-using Loom.AspNetCore.Etcd;
 using Loom.Core.Options;
 using Loom.Platform;
 using Loom.Raft;

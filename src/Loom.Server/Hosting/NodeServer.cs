@@ -1,15 +1,16 @@
 using System.Net;
 using System.Net.Sockets;
 using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Calls;
+using Loom.AspNetCore.Calls.Admission;
 using Loom.AspNetCore.Dashboard;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Admission;
-using Loom.AspNetCore.Etcd.Gateway;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Hosting;
 using Loom.AspNetCore.Metrics;
 using Loom.Client.Options;
 using Loom.Core.Options;
+using Loom.Etcd.Hosting;
+using Loom.Etcd.Services;
 using Loom.Server.Configuration;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -98,7 +99,7 @@ internal sealed class NodeServer : IAsyncDisposable
         ApiSettings api = new(settings.Store.DataDirectory, settings.Store.ElectionTimeout, settings.Limits)
         {
             SignedTokens = settings.SignedTokens,
-            EtcdVersion = settings.EtcdVersion,
+            Adapter = new EtcdApi(settings.EtcdVersion, settings.EnableGateway),
             ExtensiveMetrics = settings.ExtensiveMetrics,
         };
         builder.Services.AddApi(api, () => store ?? throw new InvalidOperationException("The store is not open."));
@@ -156,11 +157,7 @@ internal sealed class NodeServer : IAsyncDisposable
             application.MapGrpcApi();
             await StartProbes.ServeUntilAsync(opening, settings, restore);
             store = await opening;
-            application.MapHttpApi(
-                store,
-                bodies,
-                settings.EnableGateway ? new JsonGateway(settings.Limits, budget) : null
-            );
+            application.MapHttpApi(store, bodies);
             if (settings.EnableDashboard)
             {
                 LoomDashboard.Map(application, store, settings.HostWhitelist, budget);

@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Errors;
-using Loom.AspNetCore.Etcd;
 using Loom.Server.Configuration;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;

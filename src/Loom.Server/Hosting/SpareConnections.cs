@@ -1,5 +1,5 @@
 using System.Net;
-using Loom.AspNetCore.Etcd.Admission;
+using Loom.AspNetCore.Calls.Admission;
 using Loom.Platform.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;

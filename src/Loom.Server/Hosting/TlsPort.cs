@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Errors;
-using Loom.AspNetCore.Etcd;
 using Loom.Platform;
 using Loom.Platform.Tls;
 using Loom.Store.Diagnostics;

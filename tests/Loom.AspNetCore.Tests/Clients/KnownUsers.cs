@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
-using Permission = Loom.Client.Protos.Etcd.Permission;
+using Loom.Etcd.Protos;
+using Permission = Loom.Etcd.Protos.Permission;
 
 namespace Loom.AspNetCore.Tests.Clients;
 

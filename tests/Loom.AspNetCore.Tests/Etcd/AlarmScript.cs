@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
-using static Loom.Client.Protos.Etcd.AlarmRequest.Types;
+using Loom.Etcd.Protos;
+using static Loom.Etcd.Protos.AlarmRequest.Types;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

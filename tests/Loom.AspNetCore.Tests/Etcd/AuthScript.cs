@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
-using Compare = Loom.Client.Protos.Etcd.Compare;
-using Permission = Loom.Client.Protos.Etcd.Permission;
+using Loom.Etcd.Protos;
+using Compare = Loom.Etcd.Protos.Compare;
+using Permission = Loom.Etcd.Protos.Permission;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -1,8 +1,9 @@
 using System.IO.Pipelines;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Protos;
+using Loom.Etcd.Services;
 using Microsoft.AspNetCore.Http;
 
 namespace Loom.AspNetCore.Tests.Etcd;
@@ -39,7 +40,7 @@ internal sealed class CallBodiesTests
             Marshallers.Create<PutRequest>(_ => [], _ => new()),
             Marshallers.Create<PutResponse>(_ => [], _ => new())
         );
-        CallBodies bodies = new(new RequestBudget(1_000_000, 1000, new MemoryBudget(64 << 20)), new EtcdLimits());
+        CallBodies bodies = new(new RequestBudget(1_000_000, 1000, new MemoryBudget(64 << 20)), new ApiLimits());
         bodies.Bind(
             [new Endpoint(null, new EndpointMetadataCollection(new GrpcMethodMetadata(typeof(KvService), put)), Path)],
             [KV.Descriptor]

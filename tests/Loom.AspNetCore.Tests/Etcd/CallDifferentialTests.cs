@@ -1,11 +1,11 @@
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
-using SortTarget = Loom.Client.Protos.Etcd.RangeRequest.Types.SortTarget;
+using EtcdKeyValue = Loom.Etcd.Protos.KeyValue;
+using SortTarget = Loom.Etcd.Protos.RangeRequest.Types.SortTarget;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 

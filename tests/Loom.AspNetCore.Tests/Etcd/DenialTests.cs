@@ -1,12 +1,12 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using Compare = Loom.Client.Protos.Etcd.Compare;
-using Locks = Loom.Client.Protos.Etcd.Locks;
-using Permission = Loom.Client.Protos.Etcd.Permission;
+using Compare = Loom.Etcd.Protos.Compare;
+using Locks = Loom.Etcd.Protos.Locks;
+using Permission = Loom.Etcd.Protos.Permission;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -1,6 +1,6 @@
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
@@ -46,7 +46,7 @@ internal sealed class EarlyMemberListTests
     private static async Task<WebMember> StartAsync(params string[] settings)
     {
         WebMember member = new(settings);
-        member.AddLoom().AddClientEndpoint();
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
         member.App.MapLoom();
         await member.App.StartAsync();
         return member;

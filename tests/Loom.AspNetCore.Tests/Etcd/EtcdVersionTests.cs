@@ -1,5 +1,5 @@
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
+using Loom.Etcd.Services;
 using Loom.TestNodes;
 
 namespace Loom.AspNetCore.Tests.Etcd;

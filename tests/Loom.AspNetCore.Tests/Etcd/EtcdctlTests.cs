@@ -186,7 +186,7 @@ internal sealed class EtcdctlTests
         {
             Assert.That(Ctl("snapshot", "save", file), Does.Contain($"Snapshot saved at {file}"));
             Loom.Administration.LoomBackupReport report = await Loom.Administration.LoomBackup.VerifyAsync(file);
-            Loom.Client.Protos.Etcd.RangeResponse all = node.Kv.Range(
+            Loom.Etcd.Protos.RangeResponse all = node.Kv.Range(
                 new()
                 {
                     Key = Google.Protobuf.ByteString.CopyFrom(0),

@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using Watch = Loom.Client.Protos.Etcd.Watch;
+using Watch = Loom.Etcd.Protos.Watch;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -1,11 +1,11 @@
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using Watch = Loom.Client.Protos.Etcd.Watch;
+using Watch = Loom.Etcd.Protos.Watch;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -19,7 +19,7 @@ internal sealed class LargeRequestTests
     [Category(Tier.Slow)]
     public async Task Ten_MiB_pass_through_grpc_the_gateway_and_watches()
     {
-        EtcdLimits limits = new() { MaxRequestBytes = 10 << 20 };
+        ApiLimits limits = new() { MaxRequestBytes = 10 << 20 };
         await using TestNode node = await TestNode.StartAsync(
             settings => settings with { Limits = limits },
             new LoomOptions { MaxRequestBytes = limits.MaxEncodedBytes }

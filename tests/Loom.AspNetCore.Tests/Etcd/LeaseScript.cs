@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
-using Compare = Loom.Client.Protos.Etcd.Compare;
+using Loom.Etcd.Protos;
+using Compare = Loom.Etcd.Protos.Compare;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

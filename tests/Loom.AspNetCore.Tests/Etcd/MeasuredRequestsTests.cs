@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Protos;
 using Loom.TestSupport;
-using Compare = Loom.Client.Protos.Etcd.Compare;
+using Compare = Loom.Etcd.Protos.Compare;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -22,7 +22,7 @@ internal sealed class MeasuredRequestsTests
     [Test]
     public void The_slow_JSON_requests_of_one_connection_leave_room_for_those_of_another()
     {
-        RequestBudget budget = RequestBudget.For(new EtcdLimits());
+        RequestBudget budget = RequestBudget.For(new ApiLimits());
         bool TryHold(string connection)
         {
             MemoryBudget.Lease? held = null;
@@ -118,7 +118,9 @@ internal sealed class MeasuredRequestsTests
     }
 
     private static MeasuredRequests Requests(Pipe from, TimeSpan timeout) =>
-        new(from.Reader, Shape, new RequestBudget(Large, 1000, new MemoryBudget(Large)), timeout);
+        new(from.Reader, Shape, new RequestBudget(Large, 1000, new MemoryBudget(Large)), timeout, static error =>
+            error
+        );
 
     private static byte[] Frame(int valueBytes)
     {

@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.Raft;
 using Loom.TestSupport;
 

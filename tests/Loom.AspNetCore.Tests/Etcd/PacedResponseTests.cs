@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Http.Features;
 

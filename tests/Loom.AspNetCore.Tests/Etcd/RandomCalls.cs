@@ -1,12 +1,12 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestSupport;
-using static Loom.Client.Protos.Etcd.Compare.Types;
-using Compare = Loom.Client.Protos.Etcd.Compare;
-using CompareTarget = Loom.Client.Protos.Etcd.Compare.Types.CompareTarget;
-using SortOrder = Loom.Client.Protos.Etcd.RangeRequest.Types.SortOrder;
-using SortTarget = Loom.Client.Protos.Etcd.RangeRequest.Types.SortTarget;
+using static Loom.Etcd.Protos.Compare.Types;
+using Compare = Loom.Etcd.Protos.Compare;
+using CompareTarget = Loom.Etcd.Protos.Compare.Types.CompareTarget;
+using SortOrder = Loom.Etcd.Protos.RangeRequest.Types.SortOrder;
+using SortTarget = Loom.Etcd.Protos.RangeRequest.Types.SortTarget;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

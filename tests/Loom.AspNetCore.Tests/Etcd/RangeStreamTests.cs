@@ -1,12 +1,12 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using SortOrder = Loom.Client.Protos.Etcd.RangeRequest.Types.SortOrder;
-using SortTarget = Loom.Client.Protos.Etcd.RangeRequest.Types.SortTarget;
+using SortOrder = Loom.Etcd.Protos.RangeRequest.Types.SortOrder;
+using SortTarget = Loom.Etcd.Protos.RangeRequest.Types.SortTarget;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -236,7 +236,7 @@ internal sealed class RangeStreamTests
             settings =>
                 settings with
                 {
-                    Limits = new EtcdLimits
+                    Limits = new ApiLimits
                     {
                         ResponseMemoryBytes = 1 << 20,
                         QueueTimeout = TimeSpan.FromMilliseconds(300),

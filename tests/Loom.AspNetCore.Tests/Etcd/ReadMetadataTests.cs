@@ -1,7 +1,7 @@
 using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Store.Commands;

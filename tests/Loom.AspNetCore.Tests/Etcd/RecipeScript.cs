@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
-using Locks = Loom.Client.Protos.Etcd.Locks;
+using Loom.Etcd.Protos;
+using Locks = Loom.Etcd.Protos.Locks;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -6,11 +6,11 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Tests.Etcd.Gateway;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using Locks = Loom.Client.Protos.Etcd.Locks;
-using Permission = Loom.Client.Protos.Etcd.Permission;
+using Locks = Loom.Etcd.Protos.Locks;
+using Permission = Loom.Etcd.Protos.Permission;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

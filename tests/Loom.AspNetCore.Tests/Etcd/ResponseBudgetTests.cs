@@ -3,8 +3,8 @@ using System.Net;
 using System.Net.Http.Headers;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Http.Features;
@@ -292,7 +292,7 @@ internal sealed class ResponseBudgetTests
         TestNode node = await TestNode.StartAsync(settings =>
             settings with
             {
-                Limits = new EtcdLimits
+                Limits = new ApiLimits
                 {
                     ResponseMemoryBytes = budget,
                     QueueTimeout = timeout ?? Timeout,

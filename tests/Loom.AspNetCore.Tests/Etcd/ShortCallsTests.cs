@@ -3,9 +3,11 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Net;
 using Google.Protobuf;
+using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Counting;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Hosting;
+using Loom.Etcd.Protos;
+using Loom.Etcd.Services;
 using Loom.TestNodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -42,11 +44,19 @@ internal sealed class ShortCallsTests
     {
         node = await TestNode.StartAsync();
         await node.Store.ReadBarrierAsync();
-        HeaderSource headers = new(node.Store);
-        EtcdLimits limits = new();
+        MemberFacts member = new(node.Store);
+        HeaderSource headers = new(member);
+        EtcdApi etcd = new(EtcdVersion.Default, hasGateway: false);
+        ApiLimits limits = new();
         calls = new(
             new KvService(new(node.Store), headers, limits, new(1 << 20, TimeSpan.FromMilliseconds(50))),
-            new EtcdCalls(headers, new(node.Store, TimeSpan.FromSeconds(1)), new CallMetrics(false)),
+            new CallInterceptor(
+                new(node.Store),
+                member,
+                new(node.Store, TimeSpan.FromSeconds(1), etcd),
+                new CallMetrics(false),
+                etcd
+            ),
             headers,
             limits
         );
@@ -118,7 +128,7 @@ internal sealed class ShortCallsTests
 
     [Test]
     public void A_message_is_escaped_as_gRPC_says() =>
-        Assert.That(ShortCalls.Escape("a: 5 % ü~\n"), Is.EqualTo("a: 5 %25 %C3%BC~%0A"));
+        Assert.That(ErrorResponse.Escape("a: 5 % ü~\n"), Is.EqualTo("a: 5 %25 %C3%BC~%0A"));
 
     private static async Task<Dictionary<string, string>> GenericRefusalAsync(HttpClient http)
     {

@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.TestNodes;
-using Wire = Loom.Client.Protos.Etcd;
+using Wire = Loom.Etcd.Protos;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -26,7 +26,7 @@ internal sealed class ShortPageTests
         node = await TestNode.StartAsync(settings =>
             settings with
             {
-                Limits = new EtcdLimits { LargestResponseBytes = 2 << 20 },
+                Limits = new ApiLimits { LargestResponseBytes = 2 << 20 },
             }
         );
         await FillAsync(20_000);

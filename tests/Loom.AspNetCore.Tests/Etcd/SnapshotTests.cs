@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Protos;
 using Loom.Server.Configuration;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -50,7 +50,7 @@ internal sealed class SnapshotTests
         await using TestNode node = await FilledAsync(400, 100_000, settings =>
             settings with
             {
-                Limits = new EtcdLimits { ResponseTimeout = TimeSpan.FromMilliseconds(300) },
+                Limits = new ApiLimits { ResponseTimeout = TimeSpan.FromMilliseconds(300) },
             }
         );
         using AsyncServerStreamingCall<SnapshotResponse> call = new Maintenance.MaintenanceClient(

@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Loom.Client.Protos.Etcd;
-using Locks = Loom.Client.Protos.Etcd.Locks;
+using Loom.Etcd.Protos;
+using Locks = Loom.Etcd.Protos.Locks;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -176,7 +176,7 @@ internal sealed class WatchDifferentialTests
         public Side(GrpcChannel channel)
         {
             Kv = new KV.KVClient(channel);
-            call = new Loom.Client.Protos.Etcd.Watch.WatchClient(channel).Watch();
+            call = new Loom.Etcd.Protos.Watch.WatchClient(channel).Watch();
             reading = ReadAsync();
         }
 

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
-using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
+using Loom.Etcd.Protos;
+using Loom.Etcd.Services;
+using EtcdKeyValue = Loom.Etcd.Protos.KeyValue;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -1,8 +1,9 @@
 using System.IO.Pipelines;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Protos;
+using Loom.Etcd.Services;
 using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd;
@@ -26,7 +27,7 @@ internal sealed class WatchSessionTests
             using CancellationTokenSource ending = new();
             EndingWriter writer = new(ending);
             WatchResponses responses = new(writer, new Pipe().Writer);
-            using WatchSession session = new(store, watches, new HeaderSource(store), new EtcdLimits(), responses);
+            using WatchSession session = new(store, watches, new HeaderSource(new(store)), new ApiLimits(), responses);
             Assert.That(
                 async () => await session.RunAsync(new OneWatch(), ending),
                 Throws.InstanceOf<OperationCanceledException>()

@@ -1,11 +1,11 @@
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.Client.Protos.Etcd;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using Watch = Loom.Client.Protos.Etcd.Watch;
+using Watch = Loom.Etcd.Protos.Watch;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -251,7 +251,7 @@ internal sealed class WatchTests
         await using TestNode node = await TestNode.StartAsync(settings =>
             settings with
             {
-                Limits = new EtcdLimits { MaxRequestBytes = 4096 },
+                Limits = new ApiLimits { MaxRequestBytes = 4096 },
             }
         );
         int pairs = 30;
@@ -302,7 +302,7 @@ internal sealed class WatchTests
         );
         Assert.That(
             got[0].Select(response => response.CalculateSize()),
-            Is.All.LessThan(4096 + EtcdLimits.GrpcOverheadBytes)
+            Is.All.LessThan(4096 + ApiLimits.GrpcOverheadBytes)
         );
         Assert.That(got[0].SelectMany(response => response.Events), Is.EqualTo(got[1][0].Events));
     }
@@ -476,7 +476,7 @@ internal sealed class WatchTests
 
         internal static string Text(Event change)
         {
-            Loom.Client.Protos.Etcd.KeyValue pair = change.Kv;
+            Loom.Etcd.Protos.KeyValue pair = change.Kv;
             string said = string.Create(
                 CultureInfo.InvariantCulture,
                 $"{pair.Key.ToStringUtf8()}={pair.Value.ToStringUtf8()} {pair.CreateRevision}/{pair.ModRevision}/{pair.Version}"

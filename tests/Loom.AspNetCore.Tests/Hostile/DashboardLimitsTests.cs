@@ -1,5 +1,5 @@
 using System.Net;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -29,7 +29,7 @@ internal sealed class DashboardLimitsTests
         await using TestNode node = await TestNode.StartAsync(settings =>
             settings with
             {
-                Limits = new EtcdLimits { ResponseMemoryBytes = 1 << 20 },
+                Limits = new ApiLimits { ResponseMemoryBytes = 1 << 20 },
             }
         );
         await node.Store.PutAsync("k"u8.ToArray(), new byte[256 << 10]);

@@ -3,7 +3,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using Wire = Loom.Client.Protos.Etcd;
+using Wire = Loom.Etcd.Protos;
 
 namespace Loom.AspNetCore.Tests.Hostile;
 

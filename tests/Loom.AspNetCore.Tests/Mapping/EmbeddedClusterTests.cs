@@ -144,12 +144,12 @@ internal sealed class EmbeddedClusterTests
 
     private static WebApplication Sample(WebApplicationBuilder builder)
     {
-        // sample: serve
-        builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddClientEndpoint();
-        WebApplication app = builder.Build();
-        app.MapLoom(); // the whole API, only on the endpoint "Loom"
-        app.MapLoomProbes(); // /livez, /readyz and /lb/…, on all endpoints
+        // sample: etcd
+        builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddClientEndpoint().AddEtcdApi();
         // end
+        WebApplication app = builder.Build();
+        app.MapLoom();
+        app.MapLoomProbes();
         return app;
     }
 

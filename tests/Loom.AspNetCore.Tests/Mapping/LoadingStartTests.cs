@@ -151,7 +151,7 @@ internal sealed class LoadingStartTests
         HeldLoad load = new();
         member.Builder.Logging.AddProvider(load).AddFilter("Loom.Store", LogLevel.Information);
         LoomBuilder loom = member.AddLoom();
-        loom.AddClientEndpoint();
+        loom.AddClientEndpoint().AddEtcdApi();
         more?.Invoke(loom);
         return load;
     }

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Authentication.BearerToken;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Wire = Loom.Client.Protos.Etcd;
+using Wire = Loom.Etcd.Protos;
 
 namespace Loom.AspNetCore.Tests.Mapping;
 
@@ -73,7 +73,7 @@ internal sealed class MapLoomTests
     public async Task Conventions_hold_for_grpc_and_json()
     {
         await using WebMember member = new(EveryAddress, Trusted);
-        member.AddLoom().AddClientEndpoint();
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
         member
             .Builder.Services.AddAuthorization()
             .AddAuthentication(BearerTokenDefaults.AuthenticationScheme)
@@ -98,7 +98,7 @@ internal sealed class MapLoomTests
     public async Task A_short_circuit_passes_a_redirection_to_https()
     {
         await using WebMember member = new("HTTPS_PORT=443");
-        member.AddLoom().AddClientEndpoint();
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
         member.App.UseHttpsRedirection();
         member.App.MapLoom().ShortCircuit();
         await member.App.StartAsync();
@@ -161,7 +161,7 @@ internal sealed class MapLoomTests
         await using WebMember member = new($"Kestrel:Endpoints:Orders:Url={other}");
         WebApplicationBuilder builder = member.Builder;
         builder.Configuration["Orders:DataDirectory"] = Path.Combine(member.Folder, "orders");
-        member.AddLoom().AddClientEndpoint();
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
 
         // sample: named
         builder
@@ -206,7 +206,7 @@ internal sealed class MapLoomTests
 
     private static async Task<WebMember> StartAsync(WebMember member)
     {
-        member.AddLoom().AddClientEndpoint();
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
         member.App.MapLoom();
         member.App.MapLoomProbes();
         await member.App.StartAsync();

@@ -8,7 +8,7 @@ using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Wire = Loom.Client.Protos.Etcd;
+using Wire = Loom.Etcd.Protos;
 
 namespace Loom.AspNetCore.Tests.Mapping;
 
@@ -29,7 +29,7 @@ internal sealed class OwnApplicationTests
     public async Task StartAsync()
     {
         member = new WebMember($"Kestrel:Endpoints:Grpc:Url={grpc}", "Kestrel:Endpoints:Grpc:Protocols=Http2");
-        member.AddLoom().AddClientEndpoint();
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
         member.Builder.Services.AddGrpc(options =>
         {
             options.MaxReceiveMessageSize = 100;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Claims;
 using System.Security.Cryptography.X509Certificates;
-using Loom.AspNetCore.Etcd.Admission;
+using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Mapping;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -46,7 +46,7 @@ internal sealed class SafeDefaultsTests
     public async Task A_client_endpoint_beyond_loopback_needs_tls([Values("0.0.0.0", "*")] string host)
     {
         await using WebMember member = new($"Kestrel:Endpoints:Loom:Url=http://{host}:{{port}}");
-        member.AddLoom().AddClientEndpoint();
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
         member.App.MapLoom();
 
         await Assert.ThatAsync(
@@ -93,8 +93,15 @@ internal sealed class SafeDefaultsTests
     public async Task A_client_that_an_endpoint_refuses_is_told_so_and_not_of_an_outage()
     {
         await using WebMember member = new([]);
-        member.AddLoom().AddClientEndpoint();
-        member.App.Use(_ => context => CallGate.RefuseAsync(context, EndpointProtection.NoAuthorization()));
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
+        member.App.Use(_ =>
+            context =>
+            {
+                context.Response.ContentType = "application/grpc";
+                ErrorResponse.WriteGrpc(context.Response.Headers, EndpointProtection.NoAuthorization());
+                return Task.CompletedTask;
+            }
+        );
         member.App.MapLoom();
         await member.App.StartAsync();
         await using LoomClient client = new(new LoomClientOptions { Endpoints = [$"http://{member.ClientAddress}"] });
@@ -162,7 +169,7 @@ internal sealed class SafeDefaultsTests
             $"Kestrel:Endpoints:Loom:Certificate:KeyPath={files["server.key"]}",
             .. settings,
         ]);
-        member.AddLoom().AddClientEndpoint();
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
         return member;
     }
 

@@ -5,7 +5,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Metrics;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.TestNodes;

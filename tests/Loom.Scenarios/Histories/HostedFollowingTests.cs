@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using NUnit.Framework;
 using static Loom.Scenarios.Histories.Site;
-using Wire = Loom.Client.Protos.Etcd;
+using Wire = Loom.Etcd.Protos;
 
 namespace Loom.Scenarios.Histories;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -2,12 +2,12 @@ using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
-using Permission = Loom.Client.Protos.Etcd.Permission;
+using Permission = Loom.Etcd.Protos.Permission;
 
 namespace Loom.Scenarios.Importing;
 

@@ -87,7 +87,7 @@ public sealed class MovedClientsTests
         );
         PatroniMember primary = pair.Members[0];
         Assert.That(await primary.SqlAsync("create table rows (id int primary key)"), Is.Not.Null);
-        Loom.Client.Protos.Etcd.KeyValue held = await LeaderKeyAsync(etcd.Channel);
+        Loom.Etcd.Protos.KeyValue held = await LeaderKeyAsync(etcd.Channel);
         int rows = 0;
         async Task InsertAsync() =>
             Assert.That(await primary.SqlAsync($"insert into rows values ({rows++})"), Is.Not.Null, primary.Output);
@@ -110,7 +110,7 @@ public sealed class MovedClientsTests
         await pair.UntilAsync(pair.Members[1].IsWritableAsync, "the replica did not take over on Loom");
     }
 
-    private static async Task<Loom.Client.Protos.Etcd.KeyValue> LeaderKeyAsync(Grpc.Net.Client.GrpcChannel store) =>
+    private static async Task<Loom.Etcd.Protos.KeyValue> LeaderKeyAsync(Grpc.Net.Client.GrpcChannel store) =>
         (await store.AllAsync()).Kvs.Single(pair => pair.Key.ToStringUtf8() == "/service/demo/leader");
 
     private static async Task<List<(string, long)>> WatchUntilLastAsync(KubeApiServer server, long version)

@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Protos.Admin;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Store.Inspection;
 using Loom.TestSupport;
-using Permission = Loom.Client.Protos.Etcd.Permission;
+using Permission = Loom.Etcd.Protos.Permission;
 
 namespace Loom.Scenarios.Processes;
 
@@ -17,8 +17,7 @@ internal static class ClusterCalls
 
     public static Auth.AuthClient Auth(this MemberProcess member) => new(member.Channel);
 
-    public static Loom.Client.Protos.Etcd.Cluster.ClusterClient Cluster(this MemberProcess member) =>
-        new(member.Channel);
+    public static Loom.Etcd.Protos.Cluster.ClusterClient Cluster(this MemberProcess member) => new(member.Channel);
 
     public static Maintenance.MaintenanceClient Maintenance(this MemberProcess member) => new(member.Channel);
 

@@ -8,7 +8,7 @@ using System.Text.RegularExpressions;
 using Amazon.S3;
 using Amazon.S3.Model;
 using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.S3;
 using Loom.Scenarios.Processes;
 using Loom.Store.Backups;

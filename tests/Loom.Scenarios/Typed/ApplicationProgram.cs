@@ -54,7 +54,7 @@ internal static class ApplicationProgram
             return builder.Build();
         }
 
-        builder.Services.AddLoom(loom).AddClientEndpoint();
+        builder.Services.AddLoom(loom).AddClientEndpoint().AddEtcdApi();
         WebApplication app = builder.Build();
         app.MapLoom();
         return app;

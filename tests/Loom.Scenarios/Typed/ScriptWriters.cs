@@ -3,10 +3,10 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Translation;
 using Loom.AspNetCore.Records;
-using Loom.Client.Protos.Etcd;
+using Loom.Client.Translation;
 using Loom.Core.Model;
+using Loom.Etcd.Protos;
 
 namespace Loom.Scenarios.Typed;
 
@@ -101,7 +101,8 @@ internal sealed class ScriptWriters(Fleet fleet, string map) : IAsyncDisposable
             return true;
         }
         catch (RpcException refusal)
-            when (refusal.Trailers.GetValue(EtcdError.CodeTrailer) == LoomError.NameOf(LoomErrorCode.UniqueViolation))
+            when (refusal.Trailers.GetValue(CallMetadata.CodeTrailer) == LoomError.NameOf(LoomErrorCode.UniqueViolation)
+            )
         {
             return false;
         }

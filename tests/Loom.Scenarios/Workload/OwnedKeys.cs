@@ -1,11 +1,11 @@
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;
 using NUnit.Framework;
-using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
+using EtcdKeyValue = Loom.Etcd.Protos.KeyValue;
 
 namespace Loom.Scenarios.Workload;
 

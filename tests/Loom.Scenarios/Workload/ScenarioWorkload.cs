@@ -2,12 +2,12 @@ using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Simulation.History;
 using Loom.TestSupport;
-using Compare = Loom.Client.Protos.Etcd.Compare;
-using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
+using Compare = Loom.Etcd.Protos.Compare;
+using EtcdKeyValue = Loom.Etcd.Protos.KeyValue;
 
 namespace Loom.Scenarios.Workload;
 

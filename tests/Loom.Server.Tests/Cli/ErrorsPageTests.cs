@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.Etcd.Translation;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

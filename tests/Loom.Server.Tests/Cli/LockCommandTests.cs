@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd.Tokens;
+using Loom.AspNetCore.Calls.Tokens;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Shell;

@@ -22,7 +22,7 @@ internal sealed class DoctorOverTlsTests
             $"Kestrel:Endpoints:Loom:Certificate:Path={tls["old.crt"]}",
             $"Kestrel:Endpoints:Loom:Certificate:KeyPath={tls["old.key"]}"
         );
-        member.AddLoom().AddClientEndpoint();
+        member.AddLoom().AddClientEndpoint().AddEtcdApi();
         member.App.MapLoom();
         await member.App.StartAsync();
 

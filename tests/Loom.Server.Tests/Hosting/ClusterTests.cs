@@ -2,7 +2,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Server.Cli;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -99,8 +99,9 @@ internal sealed class ClusterTests
     private static async Task WatchAsync(GrpcChannel channel, int count)
     {
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
-        using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call =
-            new Loom.Client.Protos.Etcd.Watch.WatchClient(channel).Watch(new Metadata { { "hasleader", "true" } });
+        using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call = new Loom.Etcd.Protos.Watch.WatchClient(
+            channel
+        ).Watch(new Metadata { { "hasleader", "true" } });
         await call.RequestStream.WriteAsync(
             new()
             {

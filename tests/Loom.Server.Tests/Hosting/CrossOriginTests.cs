@@ -73,7 +73,7 @@ internal sealed class CrossOriginTests
             Assert.That(
                 (
                     await node.Kv.RangeAsync(
-                        new Loom.Client.Protos.Etcd.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
+                        new Loom.Etcd.Protos.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
                     )
                 ).Count,
                 Is.Zero
@@ -113,7 +113,7 @@ internal sealed class CrossOriginTests
         Assert.That(
             (
                 await node.Kv.RangeAsync(
-                    new Loom.Client.Protos.Etcd.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
+                    new Loom.Etcd.Protos.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
                 )
             ).Count,
             Is.Zero,

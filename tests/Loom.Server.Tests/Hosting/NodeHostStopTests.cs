@@ -1,5 +1,5 @@
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Raft;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Net.Client;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;

@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.Server.Tests.Configuration;
@@ -26,7 +26,7 @@ internal sealed class StoreOpeningTests
                     "--data-dir",
                     directory,
                     "--max-request-bytes",
-                    EtcdLimits.MaxRequestBytesLimit.ToString(System.Globalization.CultureInfo.InvariantCulture),
+                    ApiLimits.MaxRequestBytesLimit.ToString(System.Globalization.CultureInfo.InvariantCulture),
                 ])
             );
             await using ILoomReplica store = await StoreOpening.OpenAsync(
@@ -34,7 +34,7 @@ internal sealed class StoreOpeningTests
                 NullLoggerFactory.Instance,
                 CancellationToken.None
             );
-            byte[] value = new byte[EtcdLimits.MaxRequestBytesLimit - 32];
+            byte[] value = new byte[ApiLimits.MaxRequestBytesLimit - 32];
             PutResult put = await store.PutAsync(new PutOperation("k"u8.ToArray(), value));
             Assert.That(
                 (await store.GetAsync("k"u8.ToArray(), ReadConsistency.AtLeast(put.Revision)))!.Value.Length,

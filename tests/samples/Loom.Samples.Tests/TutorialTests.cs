@@ -17,7 +17,6 @@ public sealed partial class TutorialTests
     public async Task The_tutorial_works_as_it_is_written()
     {
         Shell.Require("curl");
-        Shell.Require("etcdctl");
         Match[] blocks = Block().Matches(PageWithFreePorts()).ToArray();
         DirectoryInfo folder = Directory.CreateTempSubdirectory("loom-tutorial-");
         try
@@ -29,6 +28,11 @@ public sealed partial class TutorialTests
                 exitCode,
                 Is.Zero,
                 $"{blocks.ElementAtOrDefault(outputs.Length - 1)}\n{outputs[^1]}\n{errors}\n{string.Concat(logs)}"
+            );
+
+            Assert.That(
+                folder.GetFiles("Loom.*.dll", SearchOption.AllDirectories).Select(file => file.Name),
+                Does.Contain("Loom.AspNetCore.dll").And.Not.Contain("Loom.Etcd.dll")
             );
 
             int[] shown = [.. Enumerable.Range(0, blocks.Length).Where(i => blocks[i].Groups["kind"].Value == "text")];

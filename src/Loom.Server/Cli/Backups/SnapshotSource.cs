@@ -1,4 +1,4 @@
-using Loom.Client.Protos.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Raft.Options;
 using Loom.Raft.Platform;
 using Loom.Server.Cli.Client;
@@ -6,7 +6,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary>A stream of the bytes of a member's <c>Maintenance.Snapshot</c>. The first read starts the call.</summary>
+/// <summary>A stream of the bytes of a member's <c>Upkeep.Backup</c>. The first read starts the call.</summary>
 /// <remarks>
 /// Before the call, it makes a linearizable read on the same member, so that the backup holds every write that was
 /// acknowledged until now. Without a quorum the backup is still taken, with a note, because it may be the only one
@@ -20,7 +20,7 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
     /// </summary>
     private const int LongPauseMilliseconds = 30_000;
 
-    private ResponseStream<SnapshotResponse>? call;
+    private ResponseStream<BackupChunk>? call;
     private ReadOnlyMemory<byte> blob;
     private long received;
     private long lastRead;
@@ -34,8 +34,7 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
         {
             await ReachTheNewestAsync();
             call = await session.Client.StreamAsync(
-                (invoker, options) =>
-                    new Maintenance.MaintenanceClient(invoker).Snapshot(new SnapshotRequest(), options)
+                (invoker, options) => new Upkeep.UpkeepClient(invoker).Backup(new BackupRequest(), options)
             );
         }
 
@@ -72,7 +71,7 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
         base.Dispose(disposing);
     }
 
-    private async Task<SnapshotResponse?> NextAsync(ResponseStream<SnapshotResponse> stream)
+    private async Task<BackupChunk?> NextAsync(ResponseStream<BackupChunk> stream)
     {
         longestPause = Math.Max(longestPause, received == 0 ? 0 : Environment.TickCount64 - lastRead);
         try

@@ -1,6 +1,5 @@
 using System.CommandLine;
-using Loom.AspNetCore.Etcd.Translation;
-using Loom.Client.Protos.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
@@ -20,8 +19,8 @@ internal static class AlarmCommands
     /// <summary>
     /// Returns the cluster's alarms. This is a linearizable read that needs no permission on any key.
     /// </summary>
-    public static Task<AlarmResponse> ReadAsync(CommandSession session) =>
-        session.Client.ReadAsync((invoker, call) => new Maintenance.MaintenanceClient(invoker).AlarmAsync(new(), call));
+    public static Task<ListAlarmsResponse> ReadAsync(CommandSession session) =>
+        session.Client.ReadAsync((invoker, call) => new Upkeep.UpkeepClient(invoker).ListAlarmsAsync(new(), call));
 
     private static async Task<int> ListAsync(ParseResult parsed, CommandSession session)
     {
@@ -42,34 +41,32 @@ internal static class AlarmCommands
         {
             MemberReport status = await ReportCalls.FirstAsync(session);
             string? only = parsed.GetValue(kind);
-            AlarmMember[] alarms =
-            [
-                .. (await ReadAsync(session)).Alarms.Where(one =>
-                    only is null || AlarmTranslation.Name(one.Alarm) == only
-                ),
-                // LOSTWRITES is disarmed only by name. It marks the last copy of lost writes, so following the advice
-                // for another alarm must not clear it.
-                .. from one in status.Alarms
-                where only == "LOSTWRITES" && one.Kind == only
-                select new AlarmMember { Alarm = AlarmTranslation.LostWrites, MemberID = one.MemberId },
-            ];
-            foreach (AlarmMember alarm in alarms)
+            RaisedAlarm[] alarms = [.. (await ReadAsync(session)).Alarms.Where(alarm => IsMeant(alarm, only))];
+            foreach (RaisedAlarm alarm in alarms)
             {
-                AlarmRequest request = new()
-                {
-                    Action = AlarmRequest.Types.AlarmAction.Deactivate,
-                    Alarm = alarm.Alarm,
-                    MemberID = alarm.MemberID,
-                };
                 await session.Client.WriteAsync(
-                    (invoker, call) => new Maintenance.MaintenanceClient(invoker).AlarmAsync(request, call)
+                    (invoker, call) => new Upkeep.UpkeepClient(invoker).DisarmAsync(alarm, call)
                 );
             }
 
-            Write(session, status, alarms.Select(alarm => (AlarmTranslation.Name(alarm.Alarm), alarm.MemberID)));
+            Write(session, status, alarms.Select(alarm => (NameOf(alarm), alarm.Member)));
             return ExitCode.Ok;
         });
     }
+
+    private static string NameOf(RaisedAlarm alarm) => ((AlarmKind)alarm.Kind).ToString().ToUpperInvariant();
+
+    /// <summary>
+    /// Returns whether an alarm is among those that the command names. LOSTWRITES is disarmed only by name. It marks the
+    /// last copy of lost writes, so following the advice for another alarm must not clear it.
+    /// </summary>
+    private static bool IsMeant(RaisedAlarm alarm, string? only) =>
+        (AlarmKind)alarm.Kind switch
+        {
+            AlarmKind.LostWrites => only == "LOSTWRITES",
+            AlarmKind.LowDisk => only is null or "NOSPACE",
+            _ => only is null || only == NameOf(alarm),
+        };
 
     private static void Write(
         CommandSession session,

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.Client.Protos.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
@@ -36,8 +36,7 @@ internal static class LeadershipCommand
     {
         await using CommandClient leader = session.Client.At(endpoints);
         await leader.WriteAsync(
-            (invoker, call) =>
-                new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(new() { TargetID = next }, call)
+            (invoker, call) => new Upkeep.UpkeepClient(invoker).TransferLeadershipAsync(new() { Member = next }, call)
         );
     }
 

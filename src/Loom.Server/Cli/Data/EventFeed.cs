@@ -1,7 +1,7 @@
-using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Calls;
 using Loom.Client.Translation;
 using Loom.Core.Model;
+using Loom.Etcd.Translation;
 using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;

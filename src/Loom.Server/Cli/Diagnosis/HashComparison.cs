@@ -1,8 +1,8 @@
+using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
-using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Server.Cli.Diagnosis;
 
@@ -77,11 +77,10 @@ internal static class HashComparison
             try
             {
                 await using CommandClient client = session.Client.At([url]);
-                Wire.HashKVResponse own = await client.ReadAsync(
-                    (invoker, call) =>
-                        new Wire.Maintenance.MaintenanceClient(invoker).HashKVAsync(new() { Revision = revision }, call)
+                StateHashResponse own = await client.ReadAsync(
+                    (invoker, call) => new Upkeep.UpkeepClient(invoker).HashAsync(new() { Revision = revision }, call)
                 );
-                if (own.Header.MemberId == member.Id)
+                if (own.Member == member.Id)
                 {
                     return none with
                     {

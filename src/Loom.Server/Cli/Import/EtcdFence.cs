@@ -1,6 +1,6 @@
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Server.Cli.Client;
-using static Loom.Client.Protos.Etcd.AlarmRequest.Types;
+using static Loom.Etcd.Protos.AlarmRequest.Types;
 
 namespace Loom.Server.Cli.Import;
 

@@ -1,6 +1,6 @@
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Store.Mvcc;
-using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
+using EtcdKeyValue = Loom.Etcd.Protos.KeyValue;
 
 namespace Loom.Server.Cli.Import;
 

@@ -1,6 +1,6 @@
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
-using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
+using EtcdKeyValue = Loom.Etcd.Protos.KeyValue;
 
 namespace Loom.Server.Cli.Import;
 

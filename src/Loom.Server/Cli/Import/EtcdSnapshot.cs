@@ -2,15 +2,15 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
 using Loom.Core.Model;
+using Loom.Etcd.Protos;
 using Loom.Platform;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
-using EtcdKeyValue = Loom.Client.Protos.Etcd.KeyValue;
+using EtcdKeyValue = Loom.Etcd.Protos.KeyValue;
 using Lease = Loom.Store.State.Lease;
 
 namespace Loom.Server.Cli.Import;

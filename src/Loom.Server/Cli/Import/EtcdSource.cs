@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Translation;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
+using Loom.Etcd.Translation;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Client;
 

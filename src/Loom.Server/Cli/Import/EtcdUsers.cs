@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
-using Loom.Client.Protos.Etcd;
 using Loom.Core.Model;
+using Loom.Etcd.Protos;
 using Loom.Raft;
 using Loom.Store.State;
 using AuthRole = Loom.Store.State.AuthRole;

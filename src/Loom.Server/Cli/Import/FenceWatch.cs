@@ -1,4 +1,4 @@
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Protos;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Import;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.Etcd.Translation;
 using Loom.Server.Cli.Client;
 
 namespace Loom.Server.Cli.Import;

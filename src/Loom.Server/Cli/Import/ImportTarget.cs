@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Loom.Client.Protos.Admin;
-using Loom.Client.Protos.Etcd;
 using Loom.Core.Runtime;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
@@ -178,9 +177,9 @@ internal sealed class ImportTarget(ImportCalls client)
     /// </summary>
     public async Task<uint> HashAsync(long revision)
     {
-        HashKVResponse response = await client.CallAsync(
+        StateHashResponse response = await client.CallAsync(
             (invoker, call) =>
-                new Maintenance.MaintenanceClient(invoker).HashKVAsync(new HashKVRequest { Revision = revision }, call),
+                new Upkeep.UpkeepClient(invoker).HashAsync(new StateHashRequest { Revision = revision }, call),
             TimeSpan.FromMinutes(10)
         );
         return response.Hash;

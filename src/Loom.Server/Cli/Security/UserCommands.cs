@@ -1,6 +1,5 @@
 using System.CommandLine;
-using Loom.Client.Protos.Etcd;
-using Loom.Client.Translation;
+using Loom.Client.Protos;
 using Loom.Platform;
 using Loom.Server.Errors;
 
@@ -84,19 +83,20 @@ internal sealed class UserCommands(CommandLineOptions common)
     }
 
     /// <summary>
-    /// Sets a user's password. It calls the RPC directly and not through Loom.Client's method, because only with an
-    /// extra header does the member refuse a user who has no password.
+    /// Sets a user's password. It calls the RPC directly and not through Loom.Client's method, because only there can
+    /// it ask the member to refuse a user who has no password.
     /// </summary>
     private static async Task<int> ChangePasswordAsync(CommandSession session, string name)
     {
         string password = NewPassword.Read(session, name);
-        await session.Client.WriteAsync(
-            (invoker, call) =>
-                new Auth.AuthClient(invoker).UserChangePasswordAsync(
-                    new() { Name = name, Password = password },
-                    call.WithHeaders([.. call.Headers!, new(CallMetadata.RequirePassword, "true")])
-                )
-        );
+        UsersChange change = new()
+        {
+            Action = UsersChange.Types.Action.ChangePassword,
+            User = name,
+            Password = password,
+            RequirePassword = true,
+        };
+        await session.Client.WriteAsync((invoker, call) => new Users.UsersClient(invoker).ChangeAsync(change, call));
         session.Data.LineOrJson("OK", new AccessChangeOutput("passwd", name, null));
         return ExitCode.Ok;
     }

@@ -1,14 +1,11 @@
 using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Calls;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using WatchCall = Grpc.Core.AsyncDuplexStreamingCall<
-    Loom.Client.Protos.Etcd.WatchRequest,
-    Loom.Client.Protos.Etcd.WatchResponse
->;
-using Wire = Loom.Client.Protos.Etcd;
+using WatchCall = Grpc.Core.AsyncDuplexStreamingCall<Loom.Etcd.Protos.WatchRequest, Loom.Etcd.Protos.WatchResponse>;
+using Wire = Loom.Etcd.Protos;
 
 namespace Loom.AspNetCore.Tests.Etcd.Admission;
 
@@ -129,7 +126,7 @@ internal sealed class CallGateTests
         await using TestNode node = await TestNode.StartAsync(settings =>
             settings with
             {
-                Limits = new EtcdLimits { CallMemoryBytes = SmallPool },
+                Limits = new ApiLimits { CallMemoryBytes = SmallPool },
             }
         );
         using RawHttp2 raw = await RawHttp2.ConnectAsync(node.Endpoint);
@@ -318,7 +315,7 @@ internal sealed class CallGateTests
     private static async Task<TestNode> StartAsync(long callMemory)
     {
         TestNode node = await TestNode.StartAsync(
-            settings => settings with { Limits = new EtcdLimits { CallMemoryBytes = callMemory } },
+            settings => settings with { Limits = new ApiLimits { CallMemoryBytes = callMemory } },
             new LoomOptions { PasswordCost = 4 }
         );
         foreach (string user in (string[])["root", "ann"])

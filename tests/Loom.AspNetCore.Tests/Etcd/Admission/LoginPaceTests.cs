@@ -1,6 +1,6 @@
 using System.Net;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Admission;
+using Loom.AspNetCore.Calls;
+using Loom.AspNetCore.Calls.Admission;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 

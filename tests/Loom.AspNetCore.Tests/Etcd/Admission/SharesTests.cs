@@ -1,5 +1,5 @@
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Admission;
+using Loom.AspNetCore.Calls;
+using Loom.AspNetCore.Calls.Admission;
 using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd.Admission;

@@ -1,8 +1,7 @@
 using System.IO.Pipelines;
 using System.Text;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Gateway;
+using Loom.AspNetCore.Calls;
 using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd.Gateway;
@@ -199,10 +198,8 @@ internal sealed class JsonBodyTests
         JsonBodyException exception = (
             await Assert.ThrowsAsync<JsonBodyException>(async () => await late.ReadAsync(CancellationToken.None))
         )!;
-        Assert.That(
-            (exception.Code, exception.Message),
-            Is.EqualTo((StatusCode.ResourceExhausted, "etcdserver: too many requests"))
-        );
+        Assert.That(exception.Code, Is.EqualTo(StatusCode.ResourceExhausted));
+        Assert.That(JsonGateway.TextOf(exception), Is.EqualTo("etcdserver: too many requests"));
         Assert.That(
             await BodyOf(budget, "{}"u8.ToArray()).ReadAsync(CancellationToken.None),
             Is.Not.Null,
@@ -234,7 +231,7 @@ internal sealed class JsonBodyTests
         Task<ReadOnlyMemory<byte>?> waiting = second.ReadAsync(CancellationToken.None).AsTask();
         await Assert.ThatAsync(
             async () => await Body(TimeSpan.FromMilliseconds(20)).ReadAsync(CancellationToken.None),
-            Throws.TypeOf<JsonBodyException>().With.Message.Contains("too many requests")
+            Throws.TypeOf<JsonBodyException>().With.Property(nameof(JsonBodyException.IsBusy)).True
         );
         Assert.That(waiting.IsCompleted, Is.False);
 

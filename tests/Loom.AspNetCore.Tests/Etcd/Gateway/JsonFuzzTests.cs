@@ -3,8 +3,8 @@ using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
-using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Gateway;
+using Loom.AspNetCore.Calls;
+using Loom.Etcd.Gateway;
 using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd.Gateway;

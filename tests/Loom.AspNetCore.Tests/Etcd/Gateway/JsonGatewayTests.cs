@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Gateway;
-using Loom.Client.Protos.Etcd;
+using Loom.Etcd.Gateway;
+using Loom.Etcd.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Http;
@@ -72,7 +72,7 @@ internal sealed class JsonGatewayTests
         byte[] value = new byte[1_400_000];
         new Random(1).NextBytes(value);
         await node.Kv.PutAsync(
-            new Loom.Client.Protos.Etcd.PutRequest
+            new Loom.Etcd.Protos.PutRequest
             {
                 Key = Google.Protobuf.ByteString.CopyFromUtf8("a"),
                 Value = Google.Protobuf.ByteString.CopyFrom(value),

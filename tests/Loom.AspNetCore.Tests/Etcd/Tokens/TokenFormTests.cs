@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Loom.AspNetCore.Etcd.Tokens;
+using Loom.AspNetCore.Calls.Tokens;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using Loom.AspNetCore.Etcd.Translation;
 using Loom.Core.Model;
+using Loom.Etcd.Translation;
 using Loom.TestSupport;
-using Wire = Loom.Client.Protos.Etcd;
+using Wire = Loom.Etcd.Protos;
 
 namespace Loom.AspNetCore.Tests.Etcd.Translation;
 
@@ -65,10 +65,9 @@ internal sealed class EachKindTests
         Assert.That(response.Events.Select(change => change.Type), Is.Unique);
         foreach (AlarmKind kind in Enum.GetValues<AlarmKind>())
         {
-            Assert.That(
-                AlarmTranslation.Of(new Alarm(kind, new MemberId(1), false)).Alarm,
-                Is.Not.EqualTo(Wire.AlarmType.None)
-            );
+            Wire.AlarmMember[] shown = [.. AlarmTranslation.All([new Alarm(kind, new MemberId(1), false)])];
+            Assert.That(shown, Has.Length.EqualTo(kind == AlarmKind.LostWrites ? 0 : 1), $"{kind}");
+            Assert.That(shown.Select(one => one.Alarm), Has.None.EqualTo(Wire.AlarmType.None));
         }
     }
 }

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.Etcd.Translation;
 
 namespace Loom.AspNetCore.Tests.Etcd.Translation;
 

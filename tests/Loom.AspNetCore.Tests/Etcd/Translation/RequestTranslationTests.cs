@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Translation;
-using Wire = Loom.Client.Protos.Etcd;
+using Loom.Etcd.Translation;
+using Wire = Loom.Etcd.Protos;
 
 namespace Loom.AspNetCore.Tests.Etcd.Translation;
 
