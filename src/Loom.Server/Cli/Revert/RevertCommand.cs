@@ -7,7 +7,7 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Revert;
 
 /// <summary>
-/// One run of <c>loom revert</c>, which takes transactions back with ordinary writes (decisions 0097 and 0111). So
+/// One run of <c>loom revert</c>, which takes transactions back with ordinary writes (decision 0097). So
 /// watches, indexes, rights and the audit feed treat it like any other change, and a revert can itself be reverted.
 /// </summary>
 /// <remarks>
