@@ -15,7 +15,7 @@ internal sealed class SeedTests
     private static readonly int Seeds = TestRun.IsThorough ? 300 : 40;
     private static readonly int SeedsInTwoProcesses = TestRun.IsThorough ? 20 : 5;
 
-    /// <summary>Bugs that seeds found, by the table in docs/contribute/reliability.md: each stays a test for ever.</summary>
+    /// <summary>The bugs that seeds have found. Each stays a test for ever.</summary>
     private static readonly (ulong Seed, string What)[] Regressions =
     [
         (1, "a receipt with the refusal Invalid could not be decoded"),
