@@ -539,8 +539,8 @@ internal static class Checks
     public static readonly Check JobsWithoutWorker = Add(
         "jobs-without-worker",
         "A queue has jobs and no worker for them",
-        "No process that is running takes these jobs, so neither their timers nor their undos run. The name of the queue may be misspelled, or a handler may have been removed.",
-        "Compare loom jobs list QUEUE with loom jobs status --workers. Start a worker that has handlers for these kinds, or cancel the jobs. If the workers are meant to be off, pause the queue."
+        "No process that is running takes these jobs, so neither their timers nor their undos run. The name of the queue may be misspelled, a handler may have been removed, or the type of a payload may have been renamed.",
+        "Compare loom jobs list QUEUE with loom jobs status --workers. Start a worker that has handlers for these kinds, or cancel the jobs. Give a renamed type its old kind with [JobKind]. If the workers are meant to be off, pause the queue."
     );
 
     public static readonly Check JobsOverdue = Add(
