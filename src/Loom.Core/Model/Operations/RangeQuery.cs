@@ -67,9 +67,6 @@ public sealed record RangeQuery
     /// <summary>The step of a query that the store runs on the records of the range, or null to return them as they are.</summary>
     internal ScanRequest? Scan { get; init; }
 
-    /// <summary>Whether the store must look beyond the limit, to count the keys that it does not return.</summary>
-    internal bool CountsRest => Limit > 0 && !SkipsCount && !CountOnly && !Range.IsSingle;
-
     /// <summary>Whether the query reads a limited number of keys in their order, so that it can go on behind any of them.</summary>
     internal bool IsPage =>
         this is { Limit: > 0, SortTarget: SortTarget.Key, Source: RangeSource.Keys, Scan: null, CountOnly: false };
