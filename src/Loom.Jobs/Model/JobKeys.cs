@@ -9,7 +9,7 @@ namespace Loom.Jobs;
 /// <remarks>
 /// A job is one key, in the folder (key prefix) of its state, and a change of state moves that key. So the jobs of a
 /// state can be counted without reading them. Workers watch only the folder <c>live/</c>, so jobs that have ended or
-/// wait for a long time cost them no memory. docs/reference/jobs.md has a table of all keys.
+/// wait for a long time cost them no memory.
 /// </remarks>
 internal sealed class JobKeys
 {

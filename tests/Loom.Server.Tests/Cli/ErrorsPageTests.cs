@@ -47,19 +47,22 @@ internal sealed class ErrorsPageTests
     private static string Page()
     {
         StringBuilder text = new(
-            "# Errors\n\nEach error has a code that never changes. `loom explain CODE` shows the same text. In C#, it is the `Code` of a `LoomException`.\n"
+            "# Errors\n\nEach error has a code that never changes. `loom explain CODE` shows the same text. In C#, it is the `Code` of a `LoomException`.\nClients of etcd see Unknown and the message, unless the entry says otherwise.\n"
         );
         foreach (LoomError error in LoomError.All)
         {
             (StatusCode status, string words) = EtcdError.Words(error.Code);
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"\n## {error.Name}\n\n**{error.Title}**\n\n{error.Cause}\n\n**What to do:** {error.Fix}\n\n"
+                $"\n## {error.Name}\n\n**{error.Title}**\n\n{error.Cause}\n\n**What to do:** {error.Fix}\n"
             );
-            text.Append(
-                CultureInfo.InvariantCulture,
-                $"Clients of etcd see {status}{(words.Length > 0 ? $", `{words}`" : " and the message")}.\n"
-            );
+            if (status != StatusCode.Unknown || words.Length > 0)
+            {
+                text.Append(
+                    CultureInfo.InvariantCulture,
+                    $"\nClients of etcd see {status}{(words.Length > 0 ? $", `{words}`" : " and the message")}.\n"
+                );
+            }
         }
 
         return text.ToString();
