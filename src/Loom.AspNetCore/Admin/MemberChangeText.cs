@@ -110,5 +110,5 @@ internal static class MemberChangeText
         [.. change.PeerUrls.Select(url => PeerUrl.Check("the peer URL", url))];
 
     private static CallRefusedException Wrong(string why) =>
-        CallErrors.From(new LoomException(LoomErrorCode.InvalidRequest, $"{why}. Nothing was changed."));
+        GrpcErrors.From(new LoomException(LoomErrorCode.InvalidRequest, $"{why}. Nothing was changed."));
 }

@@ -20,12 +20,12 @@ internal sealed class UpkeepService(Callers callers, ApiLimits limits) : Upkeep.
         // An observer's store refuses below, with the same code, and names the leader.
         if (status.Raft.Leader != status.Raft.MemberId && !status.Raft.IsObserver)
         {
-            throw CallErrors.Refused(LoomErrorCode.NotLeader);
+            throw GrpcErrors.Refused(LoomErrorCode.NotLeader);
         }
 
         if (member == 0)
         {
-            throw CallErrors.Refused(LoomErrorCode.InvalidMember);
+            throw GrpcErrors.Refused(LoomErrorCode.InvalidMember);
         }
 
         return root.Cluster.TransferLeadershipAsync(new MemberId(member), CancellationToken.None);

@@ -142,7 +142,7 @@ internal sealed class CallInterceptor(
         Activity? span = null
     )
     {
-        RpcException told = adapter?.ErrorOf(context.Method, exception) ?? CallErrors.From(exception);
+        RpcException told = adapter?.ErrorOf(context.Method, exception) ?? GrpcErrors.From(exception);
         call.End(told);
         CallSpans.End(span, told.StatusCode);
         return told;

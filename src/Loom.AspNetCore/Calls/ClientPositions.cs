@@ -75,7 +75,7 @@ internal sealed class ClientPositions(ILoomReplica store)
             return history;
         }
 
-        RpcException lost = CallErrors.From(new(LoomErrorCode.NewEpoch, HistoryEnd.Why(own.Cluster, own.Cluster)));
+        RpcException lost = GrpcErrors.From(new(LoomErrorCode.NewEpoch, HistoryEnd.Why(own.Cluster, own.Cluster)));
         lost.Trailers.Add(CallMetadata.Position, own.Position.ToString());
         throw lost;
     }

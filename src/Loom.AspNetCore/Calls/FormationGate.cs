@@ -52,7 +52,7 @@ internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout
         {
             if (DateTime.UtcNow >= until)
             {
-                throw CallErrors.From(
+                throw GrpcErrors.From(
                     new LoomException(
                         LoomErrorCode.NoQuorum,
                         $"{(raft.HeardClusterId == 0 ? "The cluster has not formed yet" : "This member has no data")}: {raft.Problem?.TrimEnd('.') ?? "the last members are being heard"}. Outcome of this write: not applied. Start the missing members, and try again.",

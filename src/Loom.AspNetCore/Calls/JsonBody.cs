@@ -20,7 +20,7 @@ internal sealed class JsonBodyException(Grpc.Core.StatusCode code, string messag
     public bool IsBusy => Refusal == LoomErrorCode.Overloaded;
 
     public static JsonBodyException Refused(LoomErrorCode code) =>
-        new(CallErrors.StatusOf(code), Refusals.ToException(code).Message) { Refusal = code };
+        new(GrpcErrors.StatusOf(code), Refusals.ToException(code).Message) { Refusal = code };
 
     public static JsonBodyException Malformed(string why) =>
         new(Grpc.Core.StatusCode.InvalidArgument, $"malformed request: {why}");

@@ -156,13 +156,13 @@ internal sealed class MeasuredRequests(
         }
     }
 
-    private RpcException Busy() => reword(CallErrors.Refused(LoomErrorCode.Overloaded));
+    private RpcException Busy() => reword(GrpcErrors.Refused(LoomErrorCode.Overloaded));
 
     private void RequireLogin(long bytes, int fields)
     {
         if (budget.LoginFault(bytes, fields) is { } fault)
         {
-            throw reword(CallErrors.Refused(fault));
+            throw reword(GrpcErrors.Refused(fault));
         }
     }
 

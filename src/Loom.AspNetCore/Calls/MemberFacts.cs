@@ -37,7 +37,7 @@ internal sealed class MemberFacts(ILoomReplica store)
     {
         if (AsksForLeader(context) && !HasLeader)
         {
-            throw CallErrors.Refused(LoomErrorCode.NoQuorum);
+            throw GrpcErrors.Refused(LoomErrorCode.NoQuorum);
         }
     }
 

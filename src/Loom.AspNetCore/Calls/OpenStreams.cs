@@ -56,11 +56,11 @@ internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss 
         }
         catch (OperationCanceledException) when (lifetime.ApplicationStopping.IsCancellationRequested)
         {
-            throw CallErrors.Refused(LoomErrorCode.Stopped);
+            throw GrpcErrors.Refused(LoomErrorCode.Stopped);
         }
         catch (OperationCanceledException) when (leaderless.IsCancellationRequested)
         {
-            throw CallErrors.Refused(LoomErrorCode.NoQuorum);
+            throw GrpcErrors.Refused(LoomErrorCode.NoQuorum);
         }
     }
 

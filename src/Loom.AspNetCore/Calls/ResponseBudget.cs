@@ -272,7 +272,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     }
 
     private CallRefusedException Full(long needed) =>
-        CallErrors.From(
+        GrpcErrors.From(
             new LoomException(
                 LoomErrorCode.Overloaded,
                 string.Create(

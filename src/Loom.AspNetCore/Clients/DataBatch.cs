@@ -128,7 +128,7 @@ internal sealed class DataBatch(
         }
         catch (LoomException refusal)
         {
-            result.Failure = BatchFormat.ToFailure(CallErrors.From(refusal));
+            result.Failure = BatchFormat.ToFailure(GrpcErrors.From(refusal));
         }
         catch (RpcException refusal)
         {

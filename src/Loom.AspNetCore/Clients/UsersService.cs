@@ -95,7 +95,7 @@ internal sealed class UsersService(Callers callers, Logins logins) : Users.Users
     private static Permission PermissionOf(UsersChange change) =>
         change.Permission is { Kind: >= 0 and <= byte.MaxValue } given
             ? PermissionFormat.Decode(given)
-            : throw CallErrors.Refused(LoomErrorCode.PermissionNotGiven);
+            : throw GrpcErrors.Refused(LoomErrorCode.PermissionNotGiven);
 
     private static NamesResponse ResponseOf(AuthNames names) =>
         new() { Revision = names.Revision.Number, Names = { names.Names } };

@@ -11,7 +11,7 @@ internal static class Diagnosis
     public static IReadOnlyList<Finding> Of(Observations seen) =>
         Sorted([
             .. OfEndpoints(seen),
-            .. IdentityRules.OfEndpoints(seen.Endpoints),
+            .. IdentityRules.OfEndpoints(seen),
             .. seen.Cluster is { } cluster ? OfCluster(cluster) : [],
         ]);
 

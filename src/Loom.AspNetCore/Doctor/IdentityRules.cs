@@ -1,3 +1,5 @@
+using Loom.AspNetCore.Admin;
+
 namespace Loom.AspNetCore.Doctor;
 
 /// <summary>Finds a cluster that is still paused after a restore, and lists that name another cluster.</summary>
@@ -27,8 +29,9 @@ internal static class IdentityRules
     }
 
     /// <summary>Finds endpoints of several clusters, and a restored copy that responds in place of its original.</summary>
-    public static IEnumerable<Finding> OfEndpoints(IReadOnlyList<EndpointReport> endpoints)
+    public static IEnumerable<Finding> OfEndpoints(Observations seen)
     {
+        IReadOnlyList<EndpointReport> endpoints = seen.Endpoints;
         EndpointReport[][] clusters =
         [
             .. endpoints
@@ -42,11 +45,20 @@ internal static class IdentityRules
         }
 
         // Like a client (rule H5), the doctor takes a copy for the cluster that is meant only if it has most endpoints.
-        if (clusters is [[{ CopyOf: not null }, ..] copy] && 2 * copy.Length <= endpoints.Count)
+        // Those of its members that are down count too.
+        int itsOwn = endpoints.Count(one => one.ClusterId is not null || IsOfMember(one, seen.Cluster));
+        if (clusters is [[{ CopyOf: not null }, ..] copy] && 2 * itsOwn <= endpoints.Count)
         {
             yield return Checks.EndpointsDiffer.Critical($"{Describe(copy)} No other cluster responds.");
         }
     }
+
+    // The user may have given the address without its scheme.
+    private static bool IsOfMember(EndpointReport endpoint, ClusterReport? cluster) =>
+        cluster is not null
+        && cluster
+            .Members.SelectMany(member => member.ClientUrls)
+            .Any(url => url == endpoint.Address || url.EndsWith("://" + endpoint.Address, StringComparison.Ordinal));
 
     private static string Describe(EndpointReport[] cluster)
     {

@@ -173,7 +173,7 @@ internal sealed class HostedApi : IAsyncDisposable
             }
 
             return isCall
-                ? gate.RefuseAsync(context, CallErrors.From(NodeErrors.StillOpening(progress)))
+                ? gate.RefuseAsync(context, GrpcErrors.From(NodeErrors.StillOpening(progress)))
                 : HealthEndpoints.WriteTextAsync(context, StatusCodes.Status503ServiceUnavailable, progress + "\n");
         };
 
@@ -195,7 +195,7 @@ internal sealed class HostedApi : IAsyncDisposable
             bool canTell = state is { IsAwaited: false };
             return gate.RefuseAsync(
                 context,
-                canTell ? EndpointProtection.NoAuthorization() : CallErrors.Refused(LoomErrorCode.NotInitialized)
+                canTell ? EndpointProtection.NoAuthorization() : GrpcErrors.Refused(LoomErrorCode.NotInitialized)
             );
         }
 

@@ -37,7 +37,7 @@ internal static class EtcdError
     /// <summary>
     /// Returns etcd's error for a request that is refused before it reaches the store, so that nothing was applied.
     /// </summary>
-    public static RpcException Refused(LoomErrorCode code) => Reword(CallErrors.Refused(code));
+    public static RpcException Refused(LoomErrorCode code) => Reword(GrpcErrors.Refused(code));
 
     /// <summary>
     /// Returns the cancel reason for a watch whose caller may not see its keys, or null if the error is of another
@@ -69,10 +69,10 @@ internal static class EtcdError
         };
 
     private static RpcException Unmapped(LoomException exception, string text) =>
-        new(new Status(StatusCode.Unknown, text), CallErrors.From(exception).Trailers);
+        new(new Status(StatusCode.Unknown, text), GrpcErrors.From(exception).Trailers);
 
     /// <summary>Returns etcd's error for an error of the store.</summary>
-    public static RpcException From(LoomException exception) => Reword(CallErrors.From(exception));
+    public static RpcException From(LoomException exception) => Reword(GrpcErrors.From(exception));
 
     /// <summary>
     /// Gives an error the text that etcd has for it. If the outcome is unknown that is always "request timed out",
@@ -93,7 +93,7 @@ internal static class EtcdError
     /// no such error, so the exception's own message is sent.
     /// </summary>
     internal static (StatusCode Status, string Text) Words(LoomErrorCode code) =>
-        (CallErrors.StatusOf(code), TextOf(code));
+        (GrpcErrors.StatusOf(code), TextOf(code));
 
     private static string TextOf(LoomErrorCode code) =>
         code switch

@@ -5,6 +5,10 @@ internal sealed partial record JobRecord
 {
     public const string OnlyAttemptLost = "The only attempt of the job was interrupted.";
 
+    /// <summary>
+    /// The error of an undo whose outcome is unknown. Stored errors are searched for it (<see cref="IsUndoInDoubt"/>),
+    /// so its words are part of the stored format, and must not change.
+    /// </summary>
     public const string LastAttemptLost =
         "The last attempt that its MaxAttempts allow was interrupted, so it may or may not have done its work.";
 

@@ -24,13 +24,12 @@ internal sealed class MemberListCheck(HostContext context, RunningReplica runnin
     // The names of those that were last heard in another cluster. Silence changes nothing, or this member would get
     // traffic during each restart of the others. Only the asking thread uses it.
     private readonly SortedSet<string> foreign = new(StringComparer.Ordinal);
-    private volatile bool isAsking;
     private long askAt;
 
     /// <summary>Starts a round of questions on its own thread, if one is due. The loop calls it.</summary>
     public void Run(Configuration cluster, long at)
     {
-        if (at < askAt || isAsking)
+        if (at < askAt || running.Board.IsCheckingList)
         {
             return;
         }
@@ -52,7 +51,7 @@ internal sealed class MemberListCheck(HostContext context, RunningReplica runnin
             running.Board.OtherCluster = null;
             return;
         }
-        isAsking = true;
+        running.Board.IsCheckingList = true;
         context.NewThread("loom list check", () => AskAll(absent)).Start();
     }
 
@@ -77,7 +76,7 @@ internal sealed class MemberListCheck(HostContext context, RunningReplica runnin
             context.Log.LogError(RaftEvents.PeerRefused, "{Problem}", problem);
         }
         running.Board.OtherCluster = problem;
-        isAsking = false;
+        running.Board.IsCheckingList = false;
     }
 
     // A copy at the address of a retired member must not affect its original (rule H5).

@@ -158,6 +158,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             Stall = Board.LostFiles
                 ?? Describe(status.Wait, status.Leader)
                 ?? Describe(LoopWait(status), status.Leader),
+            IsCheckingList = Board.IsCheckingList,
             OtherCluster = Board.OtherCluster,
             Problem = Board.OtherCluster ?? status.Problem ?? tooLarge ?? (lacksSource ? NoSource : null),
             ObserverLevel = Feed.Thread.Level is < int.MaxValue and int level ? level : 0,

@@ -50,6 +50,13 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
         set => Volatile.Write(ref field, value);
     }
 
+    /// <inheritdoc cref="RaftNodeStatus.IsCheckingList"/>
+    public bool IsCheckingList
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <inheritdoc cref="RaftNodeStatus.OtherCluster"/>
     public string? OtherCluster
     {

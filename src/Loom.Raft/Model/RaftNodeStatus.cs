@@ -155,6 +155,9 @@ public sealed record RaftNodeStatus
     /// </summary>
     internal string? OtherCluster { get; init; }
 
+    /// <summary>Whether the listed members are being asked, so that <see cref="OtherCluster"/> may be about to change.</summary>
+    internal bool IsCheckingList { get; init; }
+
     /// <summary>
     /// The id of the existing cluster that this member's empty directory belongs to, and has not joined yet. Otherwise
     /// it is 0.

@@ -331,6 +331,7 @@ internal sealed class NodeHost
             // showing the old text.
             systemd.Started($"serves {string.Join(' ', server.Addresses.Bound)}; loom status shows the cluster");
             await HearVotersAsync(store, stop);
+            await WaitWhileSplitAsync(store, stop);
             Print(ReadyLine(store.Status, server.Addresses));
             if (await OpenClientPort.FindAsync(store, settings, stop) is { } open)
             {
@@ -345,7 +346,7 @@ internal sealed class NodeHost
 
     /// <summary>
     /// Waits up to a second until all voters and their links are known to be up, because the ready line says what the
-    /// cluster can lose.
+    /// cluster can lose. In that second it also waits for the check of the list of members (rule H7).
     /// </summary>
     /// <remarks>
     /// A new leader has not heard from all voters yet, nor have they heard from each other. Live voters respond at
@@ -355,11 +356,28 @@ internal sealed class NodeHost
     {
         long until = Environment.TickCount64 + 1000;
         while (
-            store.Status.Raft is { MissingVoters.Count: > 0 } or { CutLinks.Count: > 0 }
+            store.Status.Raft is { MissingVoters.Count: > 0 } or { CutLinks.Count: > 0 } or { IsCheckingList: true }
             && Environment.TickCount64 < until
         )
         {
             await Task.Delay(20, stop);
+        }
+    }
+
+    /// <summary>
+    /// Holds the ready line back while most of the listed members are in another cluster, because /readyz fails then.
+    /// </summary>
+    private async Task WaitWhileSplitAsync(ILoomReplica store, CancellationToken stop)
+    {
+        LogThrottle pace = new(firstSeconds: 5);
+        while (store.Status.Raft.OtherCluster is { } problem)
+        {
+            if (pace.TryTake())
+            {
+                Print($"waiting: {problem}");
+            }
+
+            await Task.Delay(50, stop);
         }
     }
 

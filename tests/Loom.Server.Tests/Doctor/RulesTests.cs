@@ -342,10 +342,12 @@ internal sealed class RulesTests
     [TestCase("copy copy down", false)]
     [TestCase("copy down", true)]
     [TestCase("down down copy", true)]
+    [TestCase("member member copy", false)]
     [TestCase("original copy copy", true)]
     public void A_copy_is_named_unless_the_endpoints_mean_it(string endpoints, bool isNamed)
     {
         Observations seen = new Patient().Seen with { Endpoints = [.. endpoints.Split(' ').Select(Endpoint)] };
+        seen.Cluster!.Members[1].ClientUrls = ["http://member"];
 
         Finding? found = Diagnosis.Of(seen).SingleOrDefault(finding => finding.Check == Checks.EndpointsDiffer);
 

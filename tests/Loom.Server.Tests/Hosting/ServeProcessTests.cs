@@ -27,6 +27,39 @@ internal sealed class ServeProcessTests
     [TearDown]
     public void RemoveDirectory() => Directory.Delete(directory, recursive: true);
 
+    /// <summary>Two nodes have each formed a cluster alone. Then both get the list that names the other (rule H7).</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_node_whose_listed_members_are_in_another_cluster_does_not_say_ready()
+    {
+        string[] peers = [$"http://127.0.0.1:{FreePorts.Take()}", $"http://127.0.0.1:{FreePorts.Take()}"];
+        string both = $"n0={peers[0]},n1={peers[1]}";
+        using WatchedProcess other = Serve(1, $"n1={peers[1]}");
+        await other.WaitUntilReadyAsync();
+        using (WatchedProcess alone = Serve(0, $"n0={peers[0]}"))
+        {
+            await alone.WaitUntilReadyAsync();
+            await alone.TerminateAsync();
+        }
+
+        using WatchedProcess listed = Serve(0, both);
+        await Wait.UntilAsync(() => listed.Error.Contains("ready:") || listed.Error.Contains("waiting: "));
+
+        Assert.That(listed.Error, Does.Match("waiting: .*another cluster").And.Not.Contain("ready:"));
+
+        WatchedProcess Serve(int node, string list) =>
+            NodeProgram.Serve(
+                directory,
+                [
+                    $"--name=n{node}",
+                    $"--data-dir=n{node}",
+                    $"--initial-cluster={list}",
+                    $"--listen-peer-urls={peers[node]}",
+                    $"--listen-client-urls=http://127.0.0.1:{FreePorts.Take()}",
+                ]
+            );
+    }
+
     /// <summary>The variables of Debian's etcd.service and of a usual /etc/default/etcd.</summary>
     [Test]
     [Category(Tier.Slow)]

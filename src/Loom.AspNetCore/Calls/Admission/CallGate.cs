@@ -191,6 +191,6 @@ internal sealed class CallGate(
             );
         }
 
-        return CallErrors.From(ShareUsedUp(account));
+        return GrpcErrors.From(ShareUsedUp(account));
     }
 }

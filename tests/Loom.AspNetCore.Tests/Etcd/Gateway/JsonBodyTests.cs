@@ -3,6 +3,7 @@ using System.Text;
 using Grpc.Core;
 using Loom.AspNetCore.Calls;
 using Loom.TestSupport;
+using Loom.Etcd.Gateway;
 
 namespace Loom.AspNetCore.Tests.Etcd.Gateway;
 

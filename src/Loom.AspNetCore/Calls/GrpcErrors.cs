@@ -7,7 +7,7 @@ namespace Loom.AspNetCore.Calls;
 
 /// <summary>A gRPC error that stands for an error of Loom. An <see cref="IApiAdapter"/> may put it in other words.</summary>
 internal sealed class CallRefusedException(LoomException error, Metadata trailers)
-    : RpcException(new Status(CallErrors.StatusOf(error), error.Message), trailers)
+    : RpcException(new Status(GrpcErrors.StatusOf(error), error.Message), trailers)
 {
     public LoomException Error { get; } = error;
 }
@@ -15,7 +15,7 @@ internal sealed class CallRefusedException(LoomException error, Metadata trailer
 /// <summary>Turns the store's errors into gRPC errors.</summary>
 /// <remarks>Loom.Client reads the trailers, which have the code, the outcome and the message. The status code is for
 /// proxies, metrics and other clients.</remarks>
-internal static class CallErrors
+internal static class GrpcErrors
 {
     public static CallRefusedException From(LoomException error) =>
         new(error, Trailers(error.Code, error.Outcome, error.Message));
