@@ -22,8 +22,8 @@ namespace Loom;
 /// <remarks>
 /// <para>A write is applied once, even when the client retries it at another server. Each read, even a local one, sees
 /// all that the client has written or read before.</para>
-/// <para>The client follows its cluster through a restore. Its watches, locks and running calls then end with NewEpoch.
-/// A call fails with NoQuorum if no server is reached within <see cref="LoomClientOptions.RequestTimeout"/>.</para>
+/// <para>When its cluster is restored, the client ends for good: its watches, locks and calls fail with NewEpoch, and
+/// you must create a new client. A call fails with NoQuorum if no server is reached within <see cref="LoomClientOptions.RequestTimeout"/>.</para>
 /// <para>To administer the cluster, use a replica (<c>ILoomReplica</c>) or the command <c>loom</c>.</para>
 /// </remarks>
 public sealed class LoomClient : ILoomStore
@@ -177,9 +177,7 @@ public sealed class LoomClient : ILoomStore
         {
             TransactionReads.ThrowIfInside(this);
             StoreWrite write = OperationRequests.Write(new NestedOperation(transaction), transaction.MaxBytes);
-            WriteResponse written = await calls
-                .WriteAsync(write, cancellationToken, transaction.History)
-                .ConfigureAwait(false);
+            WriteResponse written = await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false);
             return ClientTranslation.Result(written.Txn, new Revision(written.Revision), written.Deduplicated) with
             {
                 Counter = written.Counter,
@@ -196,12 +194,7 @@ public sealed class LoomClient : ILoomStore
 
         ReadRequest read = OperationRequests.Read(new NestedOperation(transaction), transaction.MaxBytes);
         ReadResponse response = await calls
-            .ReadAsync(
-                read,
-                readOnlyConsistency ?? ReadConsistency.Linearizable,
-                cancellationToken,
-                transaction.History
-            )
+            .ReadAsync(read, readOnlyConsistency ?? ReadConsistency.Linearizable, cancellationToken)
             .ConfigureAwait(false);
         return ClientTranslation.Result(response.Txn, new Revision(response.Revision));
     }
@@ -351,10 +344,9 @@ public sealed class LoomClient : ILoomStore
         }
 
         Wire.WatchCreateRequest request = ClientTranslation.Request(query);
-        ClientHistory history = query.History as ClientHistory ?? calls.Core.Servers.History;
         return query.From.Number == 0
-            ? WatchAfterAsync(calls.BeginWatchAsync(history, cancellationToken), request, history, cancellationToken)
-            : Watch(request, history).ReadAsync(query.IncludeBookmarks, cancellationToken);
+            ? WatchAfterAsync(calls.BeginWatchAsync(cancellationToken), request, cancellationToken)
+            : Watch(request).ReadAsync(query.IncludeBookmarks, cancellationToken);
     }
 
     /// <summary>
@@ -409,20 +401,16 @@ public sealed class LoomClient : ILoomStore
         }
     }
 
-    private ResumingWatch Watch(Wire.WatchCreateRequest request, ClientHistory history) =>
-        new(calls.Core, calls.Credentials, request) { History = history };
+    private ResumingWatch Watch(Wire.WatchCreateRequest request) => new(calls.Core, calls.Credentials, request);
 
     private async IAsyncEnumerable<WatchBatch> WatchAfterAsync(
         Task<Revision> now,
         Wire.WatchCreateRequest request,
-        ClientHistory history,
         [EnumeratorCancellation] CancellationToken token
     )
     {
         request.StartRevision = (await now.WaitAsync(token).ConfigureAwait(false)).Next.Number;
-        await foreach (
-            WatchBatch batch in Watch(request, history).ReadAsync(showsBookmarks: false, token).ConfigureAwait(false)
-        )
+        await foreach (WatchBatch batch in Watch(request).ReadAsync(showsBookmarks: false, token).ConfigureAwait(false))
         {
             yield return batch;
         }

@@ -56,8 +56,7 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     internal object Shared { get; }
 
     /// <summary>
-    /// The history to which the store's revisions now belong. It ends if the cluster is restored or goes back to older
-    /// disks. Get it before the read whose result you will rely on.
+    /// Signals that the store has ended for good, because its cluster was restored or has gone back to older disks.
     /// </summary>
     internal StoreHistory History { get; }
 
@@ -112,10 +111,10 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// continue after a restart: use a <c>LoomSubscription</c>, which holds history back and notices lost
     /// writes.</para>
     /// <para>A watch ends only with an exception. After <see cref="WatchCompactedException"/> (the history is
-    /// compacted, or the cluster was restored), read the keys again and watch from there. After
+    /// compacted), read the keys again and watch from there. After
     /// <see cref="LoomErrorCode.WatchLost"/>, what was delivered may have been wrong. After
     /// <see cref="LoomErrorCode.Stopped"/> or <see cref="LoomErrorCode.MemberFailed"/>, resume on another
-    /// member.</para>
+    /// member. After <see cref="LoomErrorCode.NewEpoch"/>, the cluster was restored and this store has ended.</para>
     /// <para>A replica that is cut off delivers nothing until it is back. Set <see cref="WatchQuery.IncludeProgress"/>
     /// to tell that from a quiet range.</para>
     /// </remarks>

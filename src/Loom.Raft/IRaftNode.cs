@@ -27,9 +27,8 @@ internal interface IRaftNode : IAsyncDisposable
     ValueTask<ProposalResult> ShareAsync(
         ReadOnlySpan<byte> write,
         bool isReserved,
-        int history,
         CancellationToken cancellationToken
-    ) => ProposeAsync(new ProposalBody(write) { History = history }, isReserved, cancellationToken);
+    ) => ProposeAsync(new ProposalBody(write), isReserved, cancellationToken);
 
     /// <summary>
     /// Proposes a write in a client's session, or opens such a session, whose id is then the index in the result

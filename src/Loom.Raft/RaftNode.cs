@@ -222,12 +222,11 @@ public sealed class RaftNode : IRaftNode
     ValueTask<ProposalResult> IRaftNode.ShareAsync(
         ReadOnlySpan<byte> write,
         bool isReserved,
-        int history,
         CancellationToken cancellationToken
     ) =>
         host.IsFormed && write.Length <= SharedWrites.MaxWriteBytes
-            ? host.Share(write, isReserved, history, cancellationToken)
-            : ProposeAsync(new ProposalBody(write) { History = history }, isReserved, null, cancellationToken);
+            ? host.Share(write, isReserved, cancellationToken)
+            : ProposeAsync(new ProposalBody(write), isReserved, null, cancellationToken);
 
     /// <inheritdoc/>
     Sessions.SessionOwner? IRaftNode.OwnerOf(long session) => host.OwnerOf(session);

@@ -195,11 +195,7 @@ internal sealed class RaftRestoration(
         Lineage lineage = old.Restored(from.ClusterId, isCopy);
         if (replaced is not null)
         {
-            lineage = lineage with
-            {
-                Earlier = replaced.Restored(replaced.Cluster, isCopy: false).Earlier,
-                ArchivedUntil = replaced.ArchivedUntil,
-            };
+            lineage = lineage with { Earlier = replaced.Restored(replaced.Cluster, isCopy: false).Earlier };
         }
 
         start = new LogStart(at.Index, at.Term, clusterTime);

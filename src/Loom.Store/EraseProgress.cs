@@ -101,7 +101,7 @@ internal static class EraseProgress
         ];
         List<string> copies =
         [
-            .. status.NewerObservers.Where(one => one.File.Length > 0).Select(one => $"{one.File} on {one.Name}"),
+            .. status.NewerObservers.Select(name => $"the observer {name}, which has writes that the cluster has lost"),
         ];
         string? problem = null;
         try

@@ -42,13 +42,12 @@ public sealed partial class LoomStore
             throw TransactionErrors.Unprotected("a watch");
         }
 
-        // Fix the start now, so that the watch has every change after this call, however late its reader starts.
-        query = query with { History = query.History ?? Access.Awaited.History };
         if (!isOpen)
         {
             return ReadWhenOpenAsync(query, share, cancellationToken);
         }
 
+        // Fix the start now, so that the watch has every change after this call, however late its reader starts.
         long now = Replica.Machine.ServingKeys.Revision;
         return ReadAsync(
             query.From.Number > 0 ? query : query with { From = new Revision(now + 1) },
@@ -100,13 +99,6 @@ public sealed partial class LoomStore
         await Access.WaitAsync(ReadConsistency.Local, cancellationToken).ConfigureAwait(false);
         await using LoomWatchStream stream = OpenWatches(share);
         stream.Add(0, query);
-
-        // From now on the end of the history also ends the watch. But the history may have ended before.
-        if (query.History!.HasEnded)
-        {
-            throw query.History.WatchEnd(Replica.Machine.Current.CompactRevision);
-        }
-
         StoreReplica replica = Replica;
         WatchBookmarks? bookmarks = query.IncludeBookmarks ? new(stream) : null;
         while (

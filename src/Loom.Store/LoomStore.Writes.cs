@@ -63,7 +63,6 @@ public sealed partial class LoomStore
     )
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        transaction.History?.ThrowIfEnded();
         if (transaction.IsReadOnly)
         {
             ThrowIf(OperationChecks.CheckForm(transaction));
@@ -78,15 +77,13 @@ public sealed partial class LoomStore
                 ? ReadScope.Of(transaction, Replica.Machine.Revision)
                 : default;
             await Access.WaitAsync(consistency, scope, cancellationToken).ConfigureAwait(false);
-            TransactionResult read = await ColdReads
+            return await ColdReads
                 .RunAsync(
                     (Store: this, Reads: transaction, Token: cancellationToken),
                     static all => all.Store.Read(all.Reads, all.Token),
                     cancellationToken
                 )
                 .ConfigureAwait(false);
-            transaction.History?.ThrowIfEnded();
-            return read;
         }
 
         TransactionReads.ThrowIfInside(this);

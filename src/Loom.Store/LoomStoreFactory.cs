@@ -42,7 +42,7 @@ internal static class LoomStoreFactory
     /// <summary>Opens a replica.</summary>
     /// <param name="options">The options, which are copied.</param>
     /// <param name="progress">Is told each step.</param>
-    /// <param name="history">The first history of the replica, which callers that wait for it already hold.</param>
+    /// <param name="history">The history of the replica, which callers that wait for it already hold.</param>
     /// <param name="cancellationToken">Cancels the opening.</param>
     public static async ValueTask<StoreReplica> OpenAsync(
         LoomOptions options,
@@ -76,20 +76,12 @@ internal static class LoomStoreFactory
             Trimming = { Now = static () => MonotonicClock.Nanoseconds },
         };
         RaftNodeOptions raft = copy.ToRaft();
-        ObserverHistories? histories = scratch is null
-            ? null
-            : new(
-                machine,
-                () => Volatile.Read(ref node)!,
-                Path.GetDirectoryName(Path.GetFullPath(scratch.Folder))!,
-                Log(copy)
-            );
-        raft.BeforeNewHistory = histories is null ? null : histories.BeforeNewHistoryAsync;
+        raft.OnReplaced = machine.EndHistory;
+        raft.LastWriteIndex = () => machine.LastWriteIndex;
         raft.LacksData = () => machine.Records is IStoredRecords { Repair.LacksCopies: true };
         raft.AppliedCommands = () => machine.AppliedCommands;
         raft.ParseLeaseScope = static prefixes => new LeasedKeys(prefixes);
         raft.ErasedRevision = () => machine.Directory.ErasedRevision;
-        raft.KeptCopy = () => histories?.Kept?.Path;
         copy.ShowRestore ??= step => progress.Begin(() => $"It {step ?? "opens the restored files"}");
         EventKeeper? events = null;
         try
@@ -125,7 +117,6 @@ internal static class LoomStoreFactory
                 Observer = new WriteObserver(node, copy.Name, Log(copy)),
                 Events = events,
                 Scratch = scratch,
-                KeptCopy = () => histories?.Warning(),
                 Certificates = MonitorCertificates(copy),
                 ClusterToken = () => node.ClusterToken,
             };

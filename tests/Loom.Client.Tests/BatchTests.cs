@@ -182,7 +182,7 @@ internal sealed class BatchTests
 
         foreach (Task put in puts)
         {
-            // The client leaves the history at the first refusal, and may then not wait for the other two.
+            // The client ends at the first refusal, and may then not wait for the other two.
             await Assert.ThatAsync(
                 () => put,
                 Throws

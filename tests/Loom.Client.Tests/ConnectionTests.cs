@@ -28,16 +28,15 @@ internal sealed class ConnectionTests
     }
 
     [Test]
-    public async Task A_revision_from_before_a_restore_does_not_hold_up_the_reads_after_it()
+    public async Task A_client_ends_rather_than_mix_the_responses_of_two_clusters()
     {
         await using LoomClient client = SharedServers.Follower.Connect();
-        ClientCall call = client.Calls.Begin(CallKind.Read, CancellationToken.None);
+        await client.GetAsync(NewKey());
 
-        // Another call learns of the restore just before this one records the revision of its response.
-        client.Calls.Core.Servers.Leave(call.History, call.History.Cluster, position: null, "The cluster was restored");
-        call.See(1_000_000_000);
+        // As if a response of another cluster, which the client had called first, arrived late.
+        client.Calls.Core.Servers.History.Reach("1.1.1.1");
 
-        await Assert.ThatAsync(async () => await client.GetAsync(NewKey()), Throws.Nothing);
+        await Assert.ThatAsync(async () => await client.GetAsync(NewKey()), ErrorCode.IsThrown(LoomErrorCode.NewEpoch));
     }
 
     [Test]

@@ -164,37 +164,19 @@ internal sealed class LoomWatchTests
 
     // What it advises is done then. Method: the same state comes in as one of another epoch, as after a restore.
     [Test]
-    public async Task A_watch_over_a_state_of_another_epoch_ends_and_its_advice_works()
+    public async Task A_restore_ends_each_watch_and_refuses_new_ones()
     {
-        using LoomStateMachine machine = new(
-            new KeyIndex(),
-            () => new MemoryRecordStore(),
-            () => new MemoryRecordStore()
-        );
-        await using LoomStore store = new(new StoreReplica(new ImmediateNode(machine), machine, new LoomOptions()));
-        await store.PutAsync(A, A);
+        await using LoomStore store = ImmediateNode.OpenStore(out _);
         Task<List<string>> watch = TakeAsync(store.WatchAsync(KeyRange.All, cancellationToken: limit.Token), 1);
         await Wait.UntilAsync(() => store.Status.WatchCount == 1);
-        StatePosition at = new(7, 1, default);
-        using IStateSnapshot capture = machine.CaptureSnapshot(at);
-        StateHeader header = StateHeader.Decode(capture.Header.Span);
-        using IStateInstallation other = machine.BeginInstall(
-            at,
-            (header with { State = header.State with { Epoch = 1 } }).Encode()
+
+        store.Replica.Machine.EndHistory("The cluster was restored");
+
+        await Assert.ThatAsync(() => watch, ErrorCode.IsThrown(LoomErrorCode.NewEpoch));
+        await Assert.ThatAsync(
+            () => TakeAsync(store.WatchAsync(KeyRange.All), 1),
+            ErrorCode.IsThrown(LoomErrorCode.NewEpoch)
         );
-        other.Write(capture.Read(default, 1000)!);
-        other.Complete();
-        machine.Switch(other);
-        LoomException end = (await Assert.ThrowsAsync<WatchCompactedException>(async () => await watch))!;
-        Assert.That(end.Code, Is.EqualTo(LoomErrorCode.NewEpoch));
-        Assert.That(
-            end.Message,
-            Does.EndWith("Read the keys again, and watch from the revision after that of the response.")
-        );
-        RangeResult again = store.Range(new RangeQuery(KeyRange.All));
-        watch = TakeAsync(store.WatchAsync(KeyRange.All, again.Revision.Next, limit.Token), 1);
-        await store.PutAsync(B, B);
-        Assert.That(await watch, Is.EqualTo(["3 put b=b"]));
     }
 
     [Test]

@@ -120,9 +120,8 @@ internal sealed class DataService(
         ServerCallContext context
     )
     {
-        StoreHistory history = HistoryOf(context);
         DataBatch batch = new(callers.For(context), context, responses, metrics);
-        return batch.RunAsync(request, responseStream, () => headers.Positions.After(history));
+        return batch.RunAsync(request, responseStream, headers.Positions.After);
     }
 
     public override async Task<PaceResponse> Pace(PaceRequest request, ServerCallContext context)
@@ -153,19 +152,12 @@ internal sealed class DataService(
         streams.RunAsync(context, async ending =>
             await DataWatch.RunAsync(
                 await callers.RequireUserAsync(context),
-                HistoryOf(context),
                 CallTicket.Of(context.GetHttpContext()),
                 request,
                 responseStream,
                 ending.Token
             )
         );
-
-    /// <summary>
-    /// Returns the history that the store had when this streaming call started. A restore starts a new history.
-    /// </summary>
-    private StoreHistory HistoryOf(ServerCallContext context) =>
-        context.GetHttpContext().Features.Get<StoreHistory>() ?? store.History;
 
     /// <summary>
     /// Adds this cluster's ancestry to the response, and whether this cluster continues the client's, as a restored one

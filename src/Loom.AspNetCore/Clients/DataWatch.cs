@@ -16,7 +16,6 @@ internal static class DataWatch
 {
     public static async Task RunAsync(
         ILoomReplica caller,
-        StoreHistory history,
         CallTicket? ticket,
         Wire.WatchCreateRequest request,
         IServerStreamWriter<WatchNews> responses,
@@ -50,15 +49,10 @@ internal static class DataWatch
             }
         }
 
-        // The position is read before the history is checked, so a position that is sent belongs to that history. Once
-        // the history has ended, the client opens another stream, and learns there whether its own position still
-        // exists.
         Task TellAsync(WatchNews news)
         {
             news.Position = caller.Lineage() is { Cluster: not 0 } own ? own.Position.ToString() : "";
-            return history.HasEnded
-                ? throw new LoomException(LoomErrorCode.NotInitialized, $"{history.Reason}.")
-                : responses.WriteAsync(news, ending);
+            return responses.WriteAsync(news, ending);
         }
     }
 

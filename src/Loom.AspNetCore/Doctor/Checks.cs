@@ -43,14 +43,14 @@ internal static class Checks
         "observer-stranded",
         "An observer has data, and no member feeds it",
         "Its members are down, or a cluster has their addresses that was not restored from the observer's. The observer serves old data in local reads. It may hold the newest copy, which a restart deletes.",
-        "Start the members. If all are lost, restore their archive. Without a recent one, save the observer's data: loom backup save FILE --endpoints OBSERVER. Add --backup-key-file if the members have it. Restore that file with --replaces: docs/operate/restore.md. The observer then follows by itself. Restart it only to give its data up."
+        "Start the members. If all are lost, restore their archive. Without a recent one, save the observer's data: loom backup save FILE --endpoints OBSERVER. Add --backup-key-file if the members have it. Restore that file with --replaces: docs/operate/restore.md. The observer then ends, and its supervisor starts it again. Restart it before that only to give its data up."
     );
 
     public static readonly Check ObserverNewer = Add(
         "observer-newer",
-        "An observer had writes that the cluster has lost",
-        "The members came back from a backup, from a minority, or from older copies of their disks. The observer had later writes, which callers saw acknowledged. It keeps them in a backup, which is not encrypted.",
-        "To read that backup, run: loom backup restore FILE --data-dir COPY --bump-revision 0. Serve COPY on other ports, and write back the keys that you need. Then move FILE to a lasting disk, or delete it. If there is no file yet, read the observer's log, and do not restart it."
+        "An observer has writes that the cluster has lost",
+        "The members came back from a backup, from a minority, or from older copies of their disks. The observer has later writes, which callers saw acknowledged. It may have their only copy, which a restart deletes. So it stays up, and no member feeds it.",
+        "To keep those writes, run: loom backup save FILE --endpoints OBSERVER. To read that file, run: loom backup restore FILE --data-dir COPY --bump-revision 0. Serve COPY on other ports, and write back the keys that you need. Then restart the observer. If you do not need the writes, only restart it."
     );
 
     public static readonly Check MemberUnknown = Add(

@@ -26,21 +26,11 @@ internal static class MemberRules
             .. cluster.Examined.SelectMany(Activity),
         ];
 
-    /// <summary>
-    /// Reports observers that have writes which the cluster has lost. An observer may have asked several members, but
-    /// only the member that feeds it knows the backup file that holds these writes.
-    /// </summary>
+    /// <summary>Reports observers that have writes which the cluster has lost. Each may have asked several members.</summary>
     private static IEnumerable<Finding> Newer(ClusterView cluster) =>
-        from observer in cluster.Examined.SelectMany(one => one.Root.NewerObservers)
-        where
-            observer.File.Length > 0
-            || !cluster.Examined.Any(one => one.Root.ObserverClocks.Any(fed => fed.Name == observer.Name))
-        group observer.File by observer.Name into files
-        from file in files.Where(one => one.Length > 0).Distinct().DefaultIfEmpty()
+        from name in cluster.Examined.SelectMany(one => one.Root.NewerObservers).Distinct()
         select Checks.ObserverNewer.Warning(
-            file is null
-                ? $"The observer {files.Key} has writes that the cluster has lost, and no backup of them yet."
-                : $"The observer {files.Key} has kept writes that the cluster has lost, in its file {file}."
+            $"The observer {name} has writes that the cluster has lost, and is not ready."
         );
 
     private static IEnumerable<Finding> Leader(ClusterView cluster)

@@ -21,12 +21,12 @@ internal sealed class ClientPositions(ILoomReplica store)
     /// Checks, before a call runs, that this replica belongs to the cluster that the call's headers name, and has the
     /// newest log position that the client has seen.
     /// </summary>
-    /// <returns>The history in which the call starts, or null if the caller has named no cluster.</returns>
+    /// <returns>False if the caller has named no cluster, so that it needs no position.</returns>
     /// <exception cref="LoomException">MemberFailed, if the caller expects another cluster. Another code, if this
     /// replica cannot tell now.</exception>
     /// <exception cref="RpcException">The cluster has lost what the caller has seen. The trailers have the cluster's
     /// own position.</exception>
-    public ValueTask<StoreHistory?> EnterAsync(ServerCallContext context)
+    public ValueTask<bool> EnterAsync(ServerCallContext context)
     {
         IHeaderDictionary headers = context.GetHttpContext().Request.Headers;
         return headers.TryGetValue(CallMetadata.Cluster, out StringValues cluster)
@@ -38,22 +38,10 @@ internal sealed class ClientPositions(ILoomReplica store)
     /// Returns this replica's log position after a read or a write has completed, which the client sends with its later
     /// calls so that lost writes are noticed. Returns null if there is none to send.
     /// </summary>
-    /// <exception cref="LoomException">NewEpoch, if this observer has left the history meanwhile.</exception>
-    public string? After(StoreHistory history)
-    {
-        Lineage? own = store.Lineage();
-        return history.HasEnded
-                ? throw new OutcomeUnknownException(
-                    LoomErrorCode.NewEpoch,
-                    $"{history.Reason}. That happened during this call. Read the keys again."
-                )
-            : own is { Cluster: not 0 } ? own.Position.ToString()
-            : null;
-    }
+    public string? After() => store.Lineage() is { Cluster: not 0 } own ? own.Position.ToString() : null;
 
-    private async ValueTask<StoreHistory?> CheckAsync(string cluster, string position)
+    private async ValueTask<bool> CheckAsync(string cluster, string position)
     {
-        StoreHistory history = store.History;
         Lineage own = Require(cluster);
         HistoryPosition seen =
             position.Length == 0
@@ -65,7 +53,7 @@ internal sealed class ClientPositions(ILoomReplica store)
                     );
         if (own.Contains(seen))
         {
-            return history;
+            return true;
         }
 
         // This replica may only be behind the client's last server, so catch up with the cluster and look again.
@@ -73,10 +61,12 @@ internal sealed class ClientPositions(ILoomReplica store)
         own = Require(cluster);
         if (own.Contains(seen))
         {
-            return history;
+            return true;
         }
 
-        RpcException lost = EtcdError.From(new(LoomErrorCode.NewEpoch, HistoryEnd.Why(own.Cluster, own.Cluster)));
+        string why =
+            $"The cluster {own.Cluster:x} has lost entries that it had committed: its members run on older copies of their disks";
+        RpcException lost = EtcdError.From(new(LoomErrorCode.NewEpoch, why));
         lost.Trailers.Add(CallMetadata.Position, own.Position.ToString());
         throw lost;
     }

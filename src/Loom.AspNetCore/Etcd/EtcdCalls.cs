@@ -30,11 +30,11 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         using Activity? span = CallSpans.Start(context);
         try
         {
-            StoreHistory? history = await headers.Positions.EnterAsync(context);
+            bool wantsPosition = await headers.Positions.EnterAsync(context);
             headers.RequireLeaderIfAsked(context);
             await formation.PassAsync(context);
             TResponse response = await continuation(request, context);
-            if (history is not null && headers.Positions.After(history) is { } position)
+            if (wantsPosition && headers.Positions.After() is { } position)
             {
                 context.ResponseTrailers.Add(CallMetadata.Position, position);
             }
@@ -82,11 +82,7 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         CallMetrics.Counted call = metrics.Begin(context.Method, type);
         try
         {
-            if (await headers.Positions.EnterAsync(context) is { } history)
-            {
-                context.GetHttpContext().Features.Set(history);
-            }
-
+            _ = await headers.Positions.EnterAsync(context);
             headers.RequireLeaderIfAsked(context);
             await stream();
             call.End(context.Status.StatusCode);

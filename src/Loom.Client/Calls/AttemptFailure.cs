@@ -34,7 +34,13 @@ internal static class AttemptFailure
 
         if ((CallMetadata.ErrorOf(failure) ?? LimitOf(failure) ?? RefusalOf(failure)) is { } said)
         {
-            return said;
+            // Only a refusal with a position says that the cluster has lost what this client has seen. Any other comes
+            // from an observer that has ended, and another server may still serve the client.
+            bool isAboutServer =
+                said.Code == LoomErrorCode.NewEpoch && failure.Trailers.GetValue(CallMetadata.Position) is null;
+            return isAboutServer
+                ? new LoomException(LoomErrorCode.MemberFailed, said.Text, said.Outcome, failure)
+                : said;
         }
 
         string reason =

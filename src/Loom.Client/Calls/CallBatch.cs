@@ -12,7 +12,7 @@ namespace Loom.Client.Calls;
 /// hands each call its result as that arrives. It has no retries and no timeout, because each caller has its own.
 /// </summary>
 /// <param name="server">The server that the request goes to.</param>
-/// <param name="history">The history in which all its calls started.</param>
+/// <param name="history">What the client has seen, which each request names and each response advances.</param>
 /// <param name="login">The headers with the credentials that all its calls share.</param>
 internal sealed class CallBatch(ServerConnection server, ClientHistory history, Metadata login)
 {

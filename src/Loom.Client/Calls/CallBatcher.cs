@@ -36,7 +36,7 @@ internal sealed class CallBatcher
     /// </summary>
     /// <param name="server">The server to call. Its <see cref="ServerConnection.CallsUnderWay"/> already counts this
     /// call.</param>
-    /// <param name="history">The history in which the call started.</param>
+    /// <param name="history">What the client has seen of its cluster.</param>
     /// <param name="login">The headers with the caller's credentials.</param>
     /// <param name="request">A request of any service.</param>
     /// <param name="size">The size of the request in bytes.</param>
@@ -59,7 +59,7 @@ internal sealed class CallBatcher
             return null;
         }
 
-        Route route = new(server, history, login.GetValue("token"));
+        Route route = new(server, login.GetValue("token"));
         CallBatch batch;
         BatchedCall? first;
         lock (gate)
@@ -107,8 +107,7 @@ internal sealed class CallBatcher
     }
 
     /// <summary>
-    /// What calls must have in common to share one gRPC request (a batch): the server, the <see cref="ClientHistory"/>
-    /// in which they started, and the login token.
+    /// What calls must have in common to share one gRPC request (a batch): the server and the login token.
     /// </summary>
-    private readonly record struct Route(ServerConnection Server, ClientHistory History, string? Token);
+    private readonly record struct Route(ServerConnection Server, string? Token);
 }

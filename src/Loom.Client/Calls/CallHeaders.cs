@@ -14,7 +14,7 @@ internal static class CallHeaders
     public static Metadata Of(Metadata login, ClientHistory history, ServerConnection server)
     {
         Metadata headers = [.. login];
-        if (ClusterOf(history, server) is not 0 and var cluster)
+        if (server.Hello.ClusterId is not 0 and var cluster)
         {
             headers.Add(CallMetadata.Cluster, cluster.ToString("x", CultureInfo.InvariantCulture));
         }
@@ -26,7 +26,4 @@ internal static class CallHeaders
 
         return headers;
     }
-
-    public static ulong ClusterOf(ClientHistory history, ServerConnection server) =>
-        history.Cluster != 0 ? history.Cluster : server.Hello.ClusterId;
 }

@@ -42,12 +42,8 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
 
     public CallBatcher Batcher { get; } = new();
 
-    public ClientCall Begin(
-        CallKind kind,
-        CancellationToken token,
-        TimeSpan? timeout = null,
-        ClientHistory? history = null
-    ) => new(kind, history ?? servers.History, timeout ?? settings.RequestTimeout, token) { MayRetry = MayRetry };
+    public ClientCall Begin(CallKind kind, CancellationToken token, TimeSpan? timeout = null) =>
+        new(kind, servers.History, timeout ?? settings.RequestTimeout, token) { MayRetry = MayRetry };
 
     /// <summary>
     /// Runs a unary call with all its retries, and returns the response of the attempt that succeeded.
@@ -82,7 +78,6 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
                     response = batched.Response;
                     if (await batched.Response.WaitAsync(call.Left, call.Token).ConfigureAwait(false) is { } shared)
                     {
-                        ThrowIfHistoryEnded(call);
                         return (TResponse)shared;
                     }
 
@@ -94,7 +89,6 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
                 response = attempt.ResponseAsync;
                 TResponse result = await attempt.ResponseAsync.WaitAsync(call.Left, call.Token).ConfigureAwait(false);
                 call.History.Reach(attempt.GetTrailers().GetValue(CallMetadata.Position));
-                ThrowIfHistoryEnded(call);
                 return result;
             }
             catch (Exception exception) when (exception is TimeoutException or OperationCanceledException)
@@ -146,15 +140,12 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     /// <exception cref="LoomException">No further attempt would help, or the call has timed out.</exception>
     public async ValueTask RecoverAsync(ClientCall call, ServerConnection server, LoomException error, int failures)
     {
-        if (
-            error is { Code: LoomErrorCode.NewEpoch, InnerException: RpcException refusal }
-            && refusal.Trailers.GetValue(CallMetadata.Position) is { } position
-        )
+        if (error.Code == LoomErrorCode.NewEpoch)
         {
-            servers.Leave(call.History, CallHeaders.ClusterOf(call.History, server), position, error.Text);
-            throw call.HistoryEnded();
+            servers.History.End(error.Text);
         }
 
+        call.ThrowIfClientHasEnded();
         Task changed = servers.Changed;
         if (error.Code is LoomErrorCode.DeadlineExceeded or LoomErrorCode.Stopped)
         {
@@ -204,8 +195,6 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         {
             // Taken first, so that the wait below does not miss a change that comes in between.
             Task changed = servers.Changed;
-
-            // Read before the history is checked. After a restore in between, it could be a server of the new history.
             ServerConnection? server = servers.Server;
             call.ThrowIfOver();
             if (servers.IsClosed)
@@ -239,20 +228,6 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     /// </summary>
     private DateTime? DeadlineOf(ClientCall call) =>
         settings.IsForCommand ? DateTime.UtcNow + call.Left + DeadlineMargin : null;
-
-    /// <summary>
-    /// Throws if the cluster was restored or has lost writes since the call started, which ends the call's
-    /// <see cref="ClientHistory"/>. The same revisions may now mean other data, so a response from before must not be
-    /// mistaken for one from after.
-    /// </summary>
-    private static void ThrowIfHistoryEnded(ClientCall call)
-    {
-        if (call.History.HasEnded)
-        {
-            call.Doubt();
-            throw call.HistoryEnded();
-        }
-    }
 
     private static Exception GiveUp(ClientCall call, ServerConnection server, Task? response)
     {

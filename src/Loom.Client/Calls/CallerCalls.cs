@@ -63,51 +63,42 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
             (server, _, options) => rpc(server, options)
         );
 
-    /// <summary>
-    /// Creates the state of a new call, and starts its timeout. The call fails once <paramref name="history"/> has
-    /// ended, as it does when the cluster is restored. If that is null, the client's current one is used.
-    /// </summary>
-    public ClientCall Begin(CallKind kind, CancellationToken token, StoreHistory? history = null)
+    /// <summary>Creates the state of a new call, and starts its timeout.</summary>
+    public ClientCall Begin(CallKind kind, CancellationToken token)
     {
         ThrowIfDisposed();
-        return core.Runner.Begin(kind, token, history: history as ClientHistory);
+        return core.Runner.Begin(kind, token);
     }
 
-    public ValueTask<WriteResponse> WriteAsync(
-        StoreWrite write,
-        CancellationToken token,
-        StoreHistory? history = null
-    ) =>
+    public ValueTask<WriteResponse> WriteAsync(StoreWrite write, CancellationToken token) =>
         core.Settings.IsForCommand
-            ? WriteWithoutSessionAsync(Begin(CallKind.PlainWrite, token, history), write)
-            : core.Writes.WriteAsync(Begin(CallKind.SessionWrite, token, history), write, credentials);
+            ? WriteWithoutSessionAsync(Begin(CallKind.PlainWrite, token), write)
+            : core.Writes.WriteAsync(Begin(CallKind.SessionWrite, token), write, credentials);
 
     public async ValueTask<ReadResponse> ReadAsync(
         ReadRequest request,
         ReadConsistency consistency,
-        CancellationToken token,
-        StoreHistory? history = null
+        CancellationToken token
     )
     {
         await core.Seen.WatchesBegun.WaitAsync(token).ConfigureAwait(false);
-        return await ReadNowAsync(Begin(CallKind.Read, token, history), request, consistency).ConfigureAwait(false);
+        return await ReadNowAsync(Begin(CallKind.Read, token), request, consistency).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Asks the server for the revision after which a new watch starts. Later reads and writes of the client wait for
     /// the response, so that the watch cannot miss a change that they make or see.
     /// </summary>
-    public Task<Revision> BeginWatchAsync(ClientHistory history, CancellationToken token)
+    public Task<Revision> BeginWatchAsync(CancellationToken token)
     {
         Task<Revision> now = AskAsync();
-        history.Seen.HoldUntil(now);
+        core.Seen.HoldUntil(now);
         return now;
 
         async Task<Revision> AskAsync() =>
             new(
                 (
-                    await ReadNowAsync(Begin(CallKind.Read, token, history), new(), ReadConsistency.Local)
-                        .ConfigureAwait(false)
+                    await ReadNowAsync(Begin(CallKind.Read, token), new(), ReadConsistency.Local).ConfigureAwait(false)
                 ).Revision
             );
     }

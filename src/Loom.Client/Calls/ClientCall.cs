@@ -34,10 +34,7 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
 
     public CallKind Kind => kind;
 
-    /// <summary>
-    /// The unbroken sequence of revisions in which the call started, which ends if the cluster is restored or loses
-    /// writes. No attempt of the call is sent after that (rule H3).
-    /// </summary>
+    /// <inheritdoc cref="ServerChoice.History"/>
     public ClientHistory History => history;
 
     public CancellationToken Token => token;
@@ -67,10 +64,7 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
     /// </summary>
     public ClientCall Step() => new(CallKind.Read, history, Left, token) { MayRetry = MayRetry };
 
-    /// <summary>
-    /// Records the revision of this call's response as seen, and returns it. It counts only in the call's own history,
-    /// because reads after a restore would wait for a revision that the cluster no longer has.
-    /// </summary>
+    /// <summary>Records the revision of this call's response as seen, and returns it.</summary>
     public Revision See(long revision)
     {
         History.Seen.Raise(revision);
@@ -87,7 +81,7 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
     /// Waits for a task that never fails, and throws if this call times out or is cancelled first. If
     /// <paramref name="most"/> is given, it returns after that time even if the task has not ended.
     /// </summary>
-    /// <exception cref="LoomException">The call has timed out, or its history has ended.</exception>
+    /// <exception cref="LoomException">The call has timed out, or the client has ended.</exception>
     /// <exception cref="OperationCanceledException">The caller has cancelled.</exception>
     public async ValueTask WaitAsync(Task task, TimeSpan? most = null)
     {
@@ -126,11 +120,7 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
             throw Cancelled();
         }
 
-        if (history.HasEnded)
-        {
-            throw HistoryEnded();
-        }
-
+        ThrowIfClientHasEnded();
         if (Left == TimeSpan.Zero)
         {
             throw TimedOut();
@@ -150,13 +140,14 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
             )
             : error;
 
-    public LoomException HistoryEnded() =>
-        IsInDoubt
-            ? new OutcomeUnknownException(
-                LoomErrorCode.NewEpoch,
-                $"{history.Reason}. Outcome of this write: unknown. It is not sent again. Repeat it only if it is safe to apply twice."
-            )
-            : history.Refusal();
+    /// <summary>Throws if the client has met a restored cluster. No attempt is sent after that (rule H2).</summary>
+    public void ThrowIfClientHasEnded()
+    {
+        if (history.HasEnded)
+        {
+            throw IsInDoubt ? history.WriteInDoubt() : history.Refusal();
+        }
+    }
 
     public OperationCanceledException Cancelled() =>
         new(

@@ -9,8 +9,8 @@ namespace Loom.Client.Calls;
 
 /// <summary>A watch that survives the loss of its server, and misses or repeats no event.</summary>
 /// <remarks>Each message says through which revision the watch is complete, and the stream at the next server resumes
-/// from there. While there is no server the watch waits, as it does on a replica. It ends with its history, because
-/// after a restore the same revisions may name other events (rule H3).</remarks>
+/// from there. While there is no server the watch waits, as it does on a replica. It ends when the client ends,
+/// because after a restore the same revisions may name other events (rule H2).</remarks>
 /// <param name="core">The shared state of the client.</param>
 /// <param name="caller">The credentials of the watcher.</param>
 /// <param name="request">What to watch. It must have a start revision.</param>
@@ -21,11 +21,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     private readonly CallRunner runner = core.Runner;
     private long next = request.StartRevision;
 
-    /// <summary>
-    /// The unbroken sequence of revisions that the watch's start revision belongs to. When it ends, as after a restore
-    /// of the cluster, the watch fails.
-    /// </summary>
-    public ClientHistory History { get; init; } = core.Servers.History;
+    private ClientHistory History => core.Servers.History;
 
     /// <summary>
     /// If true, the watch refuses to start exactly at the compacted revision, and a stream ends when its server has no
@@ -109,7 +105,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         History.Reach(news.Position);
         if (news.Compacted is { } end)
         {
-            throw new WatchCompactedException((LoomErrorCode)end.Code, end.Message, new Revision(news.Revision));
+            throw new WatchCompactedException(end.Message, new Revision(news.Revision));
         }
 
         if (news.Events is [{ } first, ..] && first.Kv.ModRevision < next)
@@ -139,7 +135,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         while (true)
         {
             ThrowIfHistoryEnded();
-            ClientCall call = runner.Begin(CallKind.Read, token, history: History);
+            ClientCall call = runner.Begin(CallKind.Read, token);
             try
             {
                 return await runner.PrepareAsync(call, caller).ConfigureAwait(false);
@@ -164,7 +160,7 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
         try
         {
             await runner
-                .RecoverAsync(runner.Begin(CallKind.Read, token, history: History), server, error, failures)
+                .RecoverAsync(runner.Begin(CallKind.Read, token), server, error, failures)
                 .ConfigureAwait(false);
         }
         catch (LoomException) when (History.HasEnded)

@@ -73,7 +73,7 @@ internal sealed class SessionWrites(CallRunner runner)
         int largeTries = 0;
         for (int numbers = 1; ; numbers++)
         {
-            Session session = SessionOf(call) ?? await OpenAsync(call, caller).ConfigureAwait(false);
+            Session session = Volatile.Read(ref current) ?? await OpenAsync(call, caller).ConfigureAwait(false);
             (long sequence, long floor) = await window.TakeAsync(call).ConfigureAwait(false);
             WriteRequest request = new()
             {
@@ -150,7 +150,7 @@ internal sealed class SessionWrites(CallRunner runner)
         await call.EnterAsync(opening).ConfigureAwait(false);
         try
         {
-            if (SessionOf(call) is { } opened)
+            if (Volatile.Read(ref current) is { } opened)
             {
                 return opened;
             }
@@ -164,7 +164,7 @@ internal sealed class SessionWrites(CallRunner runner)
                     server.Data.OpenSessionAsync(sent, options)
                 )
                 .ConfigureAwait(false);
-            return current = new Session(response.Session, request.Secret, call.History);
+            return current = new Session(response.Session, request.Secret);
         }
         finally
         {
@@ -172,13 +172,5 @@ internal sealed class SessionWrites(CallRunner runner)
         }
     }
 
-    /// <summary>
-    /// Returns the session under which the cluster recognizes retries of this call, or null if one must be opened
-    /// first. Each <see cref="ClientHistory"/> needs its own session, because disks that were rolled back may hold the
-    /// old session without its last writes.
-    /// </summary>
-    private Session? SessionOf(ClientCall call) =>
-        Volatile.Read(ref current) is { } session && session.History == call.History ? session : null;
-
-    private sealed record Session(long Id, ByteString Secret, ClientHistory History);
+    private sealed record Session(long Id, ByteString Secret);
 }

@@ -4,21 +4,14 @@ using Loom.Core.Model;
 namespace Loom.Client.Connections;
 
 /// <summary>
-/// Holds the newest revision and the newest log position that a client has seen in one history, which is the time until
-/// the cluster is restored or loses writes.
+/// Holds the newest revision and the newest log position that a client has seen. A server that lacks that position
+/// shows that the cluster has lost writes, which ends the client (rule H1).
 /// </summary>
-/// <remarks>A history is one unbroken sequence of revisions. A new one starts when the cluster is restored or has lost
-/// writes, and the same revisions may then mean other data. Each call belongs to the history in which it started, so a
-/// late response changes nothing in the next one.</remarks>
-/// <param name="number">How many histories the client has left before this one.</param>
-/// <param name="cluster">The id of this history's cluster, or 0 for the cluster of the client's first server.</param>
-internal sealed class ClientHistory(int number = 0, ulong cluster = 0) : StoreHistory(number)
+internal sealed class ClientHistory : StoreHistory
 {
     private readonly Lock gate = new();
     private volatile string? position;
     private long index = -1;
-
-    public ulong Cluster => cluster;
 
     public SeenRevision Seen { get; } = new();
 
@@ -32,7 +25,7 @@ internal sealed class ClientHistory(int number = 0, ulong cluster = 0) : StoreHi
     /// Records the Raft log position that a server has sent with a response, if it is newer than
     /// <see cref="Position"/>.
     /// </summary>
-    /// <param name="told">The position, which ends with the index of its entry. It is null or empty if the server sent
+    /// <param name="told">The position, which starts with its cluster and ends with the index of its entry. It is null or empty if the server sent
     /// none.</param>
     public void Reach(string? told)
     {
@@ -51,11 +44,20 @@ internal sealed class ClientHistory(int number = 0, ulong cluster = 0) : StoreHi
 
         lock (gate)
         {
-            if (reached > index)
+            // A client that no cluster has served yet may move to another one, and a late response may still come from
+            // the first. The revisions of the two must not mix.
+            if (position is not null && !ClusterOf(told).SequenceEqual(ClusterOf(position)))
+            {
+                End($"Two clusters have responded to this client, {ClusterOf(position)} and {ClusterOf(told)}");
+            }
+            else if (reached > index)
             {
                 position = told;
                 index = reached;
             }
         }
     }
+
+    private static ReadOnlySpan<char> ClusterOf(string position) =>
+        position.AsSpan(0, Math.Max(0, position.IndexOf('.', StringComparison.Ordinal)));
 }

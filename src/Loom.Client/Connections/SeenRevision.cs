@@ -1,7 +1,7 @@
 namespace Loom.Client.Connections;
 
 /// <summary>
-/// Tracks the newest revision in any response of one history. Each read asks the server to wait for that revision. So a
+/// Tracks the newest revision in any response. Each read asks the server to wait for that revision. So a
 /// client sees its own writes and never goes back in time, even after a change of server. A replica gives the same
 /// guarantee, and records, jobs and locks rely on it.
 /// </summary>

@@ -10,8 +10,8 @@ namespace Loom.Client.Connections;
 /// <remarks>
 /// <para>A background loop searches for another server while the current one is not ready, or is outside the client's
 /// datacenter. It leaves a server only for a better one, so a stall of the whole machine breaks no call.</para>
-/// <para>The client stays with its cluster. It moves to a cluster that replaces it, such as a restored one, only after
-/// its own has not served for three election timeouts. That starts a new <see cref="ClientHistory"/> (rule H2).</para>
+/// <para>The client stays with its cluster. It ends for good when it meets a cluster that replaces its own, such as a
+/// restored one, but only after its own has not served for three election timeouts (rule H2).</para>
 /// </remarks>
 internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 {
@@ -28,8 +28,6 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private volatile ServerConnection? current;
     private volatile LoomException? failure;
     private volatile TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile ClientHistory history = new();
-    private volatile bool isReplaced;
     private ByteString ancestry = ByteString.Empty;
     private CancellationTokenSource? step;
     private Task? running;
@@ -42,7 +40,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     /// for <see cref="Changed"/>.
     /// </summary>
     public ServerConnection? Server =>
-        !isReplaced && current is { Health: >= ServerHealth.Unready } server ? server : null;
+        !History.HasEnded && current is { Health: >= ServerHealth.Unready } server ? server : null;
 
     /// <summary>
     /// Completes the next time that a property of this class changes, for example when the client has found a server or
@@ -56,21 +54,18 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     /// </summary>
     public ulong Cluster => current?.Hello.ClusterId ?? 0;
 
-    /// <summary>
-    /// What the client has seen since the cluster was last restored or lost writes. Such an event ends this object and
-    /// starts a new one, always before <see cref="Server"/> returns a server with the new data.
-    /// </summary>
-    public ClientHistory History => history;
+    /// <summary>What the client has seen of its cluster, and whether it has ended because that cluster is gone.</summary>
+    public ClientHistory History { get; } = new();
 
     /// <inheritdoc cref="ServerSearch.Failure"/>
-    public LoomException? Failure => failure;
+    public LoomException? Failure => History.HasEnded ? History.Refusal() : failure;
 
     public bool IsClosed => closed.IsCancellationRequested;
 
     /// <summary>
-    /// How long no server of the client's cluster must have served before the client moves to a cluster that replaces
-    /// it, as a restored one does. A client cannot return from a later cluster, so it must not mistake a slow election
-    /// for the end of its own (rule H2).
+    /// How long no server of the client's cluster must have served before the client believes a cluster that replaces
+    /// it, as a restored one does. The client then ends for good, so it must not mistake a slow election for the end of
+    /// its cluster (rule H2).
     /// </summary>
     private TimeSpan LeaveTimeout =>
         3 * TimeSpan.FromMilliseconds(Math.Max(1000, current?.Hello.ElectionTimeoutMs ?? 0));
@@ -85,38 +80,6 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Ends the client's <see cref="ClientHistory"/> and starts a new one, because the cluster was restored or has lost
-    /// writes. It does nothing if another call has done so already (rule H3).
-    /// </summary>
-    /// <param name="old">The history that ends.</param>
-    /// <param name="cluster">The id of the next history's cluster.</param>
-    /// <param name="position">A log position of the next history, if a server has sent one. No server of the old
-    /// history has this position.</param>
-    /// <param name="why">The reason for the log and for errors, as a sentence without its full stop.</param>
-    public void Leave(ClientHistory old, ulong cluster, string? position, string why)
-    {
-        ClientHistory next = new(old.Number + 1, cluster);
-        next.Reach(position);
-        lock (gate)
-        {
-            if (history != old)
-            {
-                return;
-            }
-
-            old.End(why);
-            history = next;
-        }
-
-        settings.Log.LogWarning(
-            ClientEvents.NewHistory,
-            "{Reason}. The client follows it. Its watches, locks and claims end",
-            why
-        );
-        Announce();
-    }
-
     public async ValueTask DisposeAsync()
     {
         // The token source is not disposed of. Once cancelled it holds nothing, and late callers must still read it.
@@ -127,15 +90,28 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        while (!IsClosed && !isReplaced)
+        using CancellationTokenSource over = CancellationTokenSource.CreateLinkedTokenSource(
+            closed.Token,
+            History.Ended
+        );
+        while (!IsClosed && !History.HasEnded)
         {
             // Publish the new token source before reading the health, so that no change in between is missed.
             CancellationTokenSource news = new();
             Interlocked.Exchange(ref step, news);
-            using CancellationTokenRegistration end = closed.Token.UnsafeRegister(_ => news.Cancel(), null);
+            using CancellationTokenRegistration end = over.Token.UnsafeRegister(_ => news.Cancel(), null);
             await (
                 current?.Health == ServerHealth.Ready ? GoHomeAsync(news.Token) : ReplaceAsync(news.Token)
             ).ConfigureAwait(false);
+        }
+
+        if (History.HasEnded)
+        {
+            settings.Log.LogError(ClientEvents.NewHistory, "{Reason}. The client has ended for good", History.Reason);
+
+            // Calls and watches that wait for a response, or for a server, must learn of the end.
+            current?.Dispose();
+            Announce();
         }
     }
 
@@ -171,7 +147,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         using ServerSearch search = new(settings, Cluster, old?.Address, null)
         {
             Ancestry = ancestry,
-            IsUnbound = !settings.IsForCommand && history is { Number: 0, Position: null },
+            IsUnbound = !settings.IsForCommand && History.Position is null,
         };
         unservedSince ??= Stopwatch.GetTimestamp();
         ServerConnection? found = await search.RunAsync(known.InOrder(old?.Url), news).ConfigureAwait(false);
@@ -180,7 +156,7 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
         if (!news.IsCancellationRequested && hasEnded && search.TakeSuccessor() is { } next)
         {
             found?.Dispose();
-            Follow(next);
+            MeetSuccessor(next);
             return;
         }
 
@@ -235,33 +211,28 @@ internal sealed class ServerChoice(ClientSettings settings) : IAsyncDisposable
     private static bool IsServing(ServerConnection? server) => server?.Health >= ServerHealth.Slow;
 
     /// <summary>
-    /// Moves the client to a server of another cluster, such as a restored one, that replaces the client's own cluster,
-    /// which no longer serves (rule H2).
+    /// Ends the client, because its cluster no longer serves and another one, such as a restored one, takes its place
+    /// (rule H2). A client that no cluster has served yet holds nothing of the old one, and so moves to the new one.
     /// </summary>
-    private void Follow(ServerConnection next)
+    private void MeetSuccessor(ServerConnection next)
     {
-        ulong cluster = next.Hello.ClusterId;
-        string why = next.Hello.Continues
-            ? $"The cluster {Cluster:x} was restored or recovered, and {cluster:x} takes its place"
-            : $"The cluster {Cluster:x} has never served this client, and {cluster:x} takes its place";
-        if (settings.IsForCommand)
+        // A command of the command line is meant for the cluster at which it started.
+        if (History.Position is null && !settings.IsForCommand)
         {
-            // A command of the command line is meant for the cluster at which it started. So its locks and watches end,
-            // and it calls no other cluster.
-            next.Dispose();
-            failure = new LoomException(LoomErrorCode.Stopped, why + ".");
-            isReplaced = true;
-            Leave(history, Cluster, null, why);
+            homePause = TimeSpan.Zero;
+            Adopt(next, $"the cluster {Cluster:x} has never served this client");
             return;
         }
 
-        while (history.Cluster != cluster)
+        // Any other cluster counts as a successor only if the client was still unbound when the search began.
+        if (next.Hello.Continues)
         {
-            Leave(history, cluster, null, why);
+            History.End(
+                $"The cluster {Cluster:x} was restored or recovered, and {next.Hello.ClusterId:x} takes its place"
+            );
         }
 
-        homePause = TimeSpan.Zero;
-        Adopt(next, "its cluster takes the place of the client's");
+        next.Dispose();
     }
 
     private void Report(LoomException why)

@@ -21,7 +21,8 @@ public static class LoomClientServiceCollectionExtensions
     /// </summary>
     /// <remarks>The host starts even while no server responds, unless it reads its configuration from the store. Wrong
     /// options fail the start. The health check <c>loom-ready</c> (tags ready and quorum) asks a server. A second call
-    /// adds no second client, but changes the settings of the first one.</remarks>
+    /// adds no second client, but changes the settings of the first one. When the cluster is restored, the host stops
+    /// with an error, so that its supervisor starts it again.</remarks>
     /// <exception cref="InvalidOperationException"><c>AddLoom</c> was called too.</exception>
     public static LoomBuilder AddLoomClient(
         this IServiceCollection services,
@@ -90,6 +91,10 @@ public static class LoomClientServiceCollectionExtensions
                 new ClientStart(builder.GetStore(provider), provider.GetKeyedServices<StoreConfigurationSource>(key))
             );
             services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<ClientStart>(key));
+            services.AddSingleton<IHostedService>(provider => new RestartAfterRestore(
+                builder.GetStore(provider),
+                provider
+            ));
             services.AddHealthChecks().AddLoom(name);
         }
 

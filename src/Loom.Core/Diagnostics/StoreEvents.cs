@@ -47,7 +47,6 @@ internal static class StoreEvents
     public static readonly EventId RecordLost = new(3037, nameof(RecordLost));
     public static readonly EventId RecordsRepaired = new(3038, nameof(RecordsRepaired));
     public static readonly EventId LeasesNearLimit = new(3039, nameof(LeasesNearLimit));
-    public static readonly EventId CopyKept = new(3040, nameof(CopyKept));
     public static readonly EventId IndexBuilt = new(3041, nameof(IndexBuilt));
     public static readonly EventId IndexNotBuilt = new(3042, nameof(IndexNotBuilt));
     public static readonly EventId IndexHasDuplicates = new(3043, nameof(IndexHasDuplicates));
@@ -66,5 +65,7 @@ internal static class StoreEvents
     public static readonly EventId ErrorDropped = new(3062, nameof(ErrorDropped));
     public static readonly EventId PausedAfterRestore = new(3070, nameof(PausedAfterRestore));
     public static readonly EventId ResumedAfterRestore = new(3071, nameof(ResumedAfterRestore));
+    public static readonly EventId StoreEnded = new(3072, nameof(StoreEnded));
+    public static readonly EventId RestartPostponed = new(3073, nameof(RestartPostponed));
     public static readonly EventId StateUnloaded = new(3085, nameof(StateUnloaded));
 }

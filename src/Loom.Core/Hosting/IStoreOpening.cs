@@ -9,6 +9,12 @@ internal interface IStoreOpening
     Task Opened { get; }
 
     /// <summary>
+    /// Whether the store is an observer that has data and no source. It may then have the only copy of some writes, and
+    /// deletes that copy when its host stops (rule H3).
+    /// </summary>
+    bool MayHoldLastCopy { get; }
+
+    /// <summary>
     /// Makes a check the last step of a slow opening. The host is not ready before the check has passed, and ends with
     /// its error if it fails.
     /// </summary>

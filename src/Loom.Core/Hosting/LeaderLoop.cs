@@ -172,9 +172,8 @@ internal sealed class LeaderLoop(
                     Code: LoomErrorCode.PermissionDenied
                         or LoomErrorCode.AuthenticationRequired
                         or LoomErrorCode.AuthenticationFailed
-                        or LoomErrorCode.Stopped
-                        or LoomErrorCode.MemberFailed
-                };
+                }
+                or LoomException { HasStoreEnded: true };
 
     /// <summary>
     /// Waits for the leader's work to end, and logs a warning every 10 seconds while it goes on after the leadership

@@ -21,9 +21,6 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     private readonly CancellationTokenSource stop = new();
     private Task? following;
 
-    // The history in which all keys were last read.
-    private volatile StoreHistory? history;
-
     /// <summary>
     /// Loads the configuration's keys from a store that has just been opened, and starts to watch them for changes.
     /// </summary>
@@ -116,7 +113,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     {
         try
         {
-            WatchQuery changes = new(range) { From = from.Next, History = history };
+            WatchQuery changes = new(range) { From = from.Next };
             await foreach (WatchBatch batch in known.WatchAsync(changes, stopped).ConfigureAwait(false))
             {
                 Take(batch.Events);
@@ -156,7 +153,6 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     {
         try
         {
-            history = known.History;
             return known is ILoomLocalStore local
                 ? local.Range(range)
                 : await known.RangeAsync(range, ReadConsistency.Local).ConfigureAwait(false);

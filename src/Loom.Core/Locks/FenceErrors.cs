@@ -20,12 +20,6 @@ internal static class FenceErrors
             token
         );
 
-    public static FenceLostException OtherHistory(FencingToken token, string why) =>
-        new(
-            $"{why}. The claim {token} is from before. Outcome of this write: not applied. Stop this work and acquire again.",
-            token
-        );
-
     public static OutcomeUnknownException BranchUnknown(FencingToken token) =>
         new(
             LoomErrorCode.DeadlineExceeded,

@@ -20,24 +20,23 @@ public sealed class FencedStore : ILoomKeys
     private readonly Fence fence;
     private readonly Action? lost;
 
-    // The history in which the claim was made. It is null if the token came from another process, until the first write
-    // has checked its epoch.
-    private volatile StoreHistory? history;
+    // A token from another process may be from before a restore, so the first write checks its epoch.
+    private volatile bool isEpochChecked;
 
     /// <summary>
     /// Creates a store whose writes are fenced by a token. The token may come from another process, so a holder can let
     /// others work under its lock.
     /// </summary>
     public FencedStore(ILoomStore store, FencingToken token)
-        : this(store, token, history: null, lost: null) { }
+        : this(store, token, isEpochChecked: false, lost: null) { }
 
-    internal FencedStore(ILoomStore store, FencingToken token, StoreHistory? history, Action? lost)
+    internal FencedStore(ILoomStore store, FencingToken token, bool isEpochChecked, Action? lost)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(token);
         this.store = store;
         this.lost = lost;
-        this.history = history;
+        this.isEpochChecked = isEpochChecked;
         fence = new Fence(token);
     }
 
@@ -180,7 +179,7 @@ public sealed class FencedStore : ILoomKeys
             throw FenceErrors.BranchUnread(fence.Token, exception);
         }
 
-        if (!history!.HasEnded && claim?.CreateRevision == fence.Token.Revision)
+        if (claim?.CreateRevision == fence.Token.Revision)
         {
             return result;
         }
@@ -189,8 +188,8 @@ public sealed class FencedStore : ILoomKeys
     }
 
     /// <summary>
-    /// Sends a fenced transaction, so that the store refuses it if the cluster was restored since the lock was taken. A
-    /// restore may keep the holder's key, which then still exists but means nothing (rule H3).
+    /// Sends a fenced transaction, unless the cluster was restored since the lock was taken. A restore may keep the
+    /// holder's key, which then still exists but means nothing (rule H2).
     /// </summary>
     private async ValueTask<TransactionResult> SendAsync(
         Transaction fenced,
@@ -198,33 +197,27 @@ public sealed class FencedStore : ILoomKeys
         CancellationToken cancellationToken
     )
     {
-        StoreHistory own = history ??= await RequireEpochAsync(cancellationToken).ConfigureAwait(false);
-        try
+        if (!isEpochChecked)
         {
-            fenced.History?.ThrowIfEnded();
-            return await store
-                .TransactAsync(fenced with { History = own }, consistency, cancellationToken)
-                .ConfigureAwait(false);
+            await RequireEpochAsync(cancellationToken).ConfigureAwait(false);
+            isEpochChecked = true;
         }
-        catch (LoomException refusal)
-            when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied } && own.HasEnded)
-        {
-            lost?.Invoke();
-            throw FenceErrors.OtherHistory(fence.Token, own.Reason!);
-        }
+
+        return await store.TransactAsync(fenced, consistency, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Throws if the epoch of the fencing token, which grows with each restore of the cluster, is not that of the store.
-    /// Otherwise it returns the store's history of revisions. A read barrier comes first, because a member without data
-    /// does not know its epoch yet.
+    /// A read barrier comes first, because a member without data does not know its epoch yet.
     /// </summary>
-    private async ValueTask<StoreHistory> RequireEpochAsync(CancellationToken cancellationToken)
+    private async ValueTask RequireEpochAsync(CancellationToken cancellationToken)
     {
-        StoreHistory now = store.History;
         await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
         long epoch = (await store.GetInfoAsync(cancellationToken).ConfigureAwait(false)).Epoch;
-        return epoch == fence.Token.Epoch ? now : throw FenceErrors.OtherEpoch(fence.Token, epoch);
+        if (epoch != fence.Token.Epoch)
+        {
+            throw FenceErrors.OtherEpoch(fence.Token, epoch);
+        }
     }
 
     /// <summary>Throws if an operation puts a key other than the holder's own into the lock's queue.</summary>

@@ -39,7 +39,7 @@ public sealed class LockHandle : IAsyncDisposable
         Name = name;
         WonAt = since;
         FencingToken = new FencingToken(epoch, claim.CreateRevision, claim.Key);
-        Fenced = new FencedStore(store, FencingToken, lease.History, lost: OnRefused)
+        Fenced = new FencedStore(store, FencingToken, isEpochChecked: true, lost: OnRefused)
         {
             Queue = Encoding.UTF8.GetBytes(name + "/"),
         };
@@ -127,14 +127,8 @@ public sealed class LockHandle : IAsyncDisposable
     {
         try
         {
-            while (await LockQueue.DeletionAsync(store, claim.Key, since, stopped).ConfigureAwait(false) is { } end)
+            while (await LockQueue.DeletionAsync(store, claim.Key, since, stopped).ConfigureAwait(false) is not null)
             {
-                if (end.Code == LoomErrorCode.NewEpoch)
-                {
-                    await LoseAsync(lease.History.Reason ?? end.Text).ConfigureAwait(false);
-                    return;
-                }
-
                 // The watch has missed events, so read whether the key is still there.
                 await Task.Delay(WatchPause, stopped).ConfigureAwait(false);
                 RangeResult range = await store
@@ -171,6 +165,6 @@ public sealed class LockHandle : IAsyncDisposable
     {
         // This runs on the caller's thread, and the caller has its exception. So it does not wait for the callbacks of
         // Lost.
-        _ = lease.LoseAsync(lease.History.Reason ?? "a write under it was refused").AsTask();
+        _ = lease.LoseAsync("a write under it was refused").AsTask();
     }
 }

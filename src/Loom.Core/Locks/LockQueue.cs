@@ -201,7 +201,6 @@ internal sealed class LockQueue
         ElectionLeader? last = null;
         while (true)
         {
-            StoreHistory history = store.History;
             RangeResult range = await store
                 .RangeAsync(First, ReadConsistency.Linearizable, cancellationToken)
                 .ConfigureAwait(false);
@@ -217,7 +216,6 @@ internal sealed class LockQueue
             WatchQuery query = new(seen is null ? KeyRange.Prefix(prefix) : KeyRange.Single(seen.KeyValue.Key))
             {
                 From = range.Revision.Next,
-                History = history,
             };
             bool goesOn = true;
             await using IAsyncEnumerator<WatchBatch> watch = WatchLeader(query, cancellationToken)
@@ -235,9 +233,6 @@ internal sealed class LockQueue
                     yield return last = new ElectionLeader(change.KeyValue, watch.Current.StoreRevision);
                 }
             }
-
-            // The same revision may name another claim now.
-            last = history.HasEnded ? null : last;
         }
     }
 
@@ -398,8 +393,7 @@ internal sealed class LockQueue
         {
             return await watch.MoveNextAsync().ConfigureAwait(false) ? null : throw Refusals.Closed();
         }
-        catch (LoomException end)
-            when (end.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost)
+        catch (LoomException end) when (end.Code is LoomErrorCode.Compacted or LoomErrorCode.WatchLost)
         {
             return end;
         }

@@ -37,7 +37,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     private readonly CancellationTokenSource stop = new();
     private readonly TimeSpan interval;
     private Task renewing = Task.CompletedTask;
-    private CancellationTokenRegistration historyEnd;
+    private CancellationTokenRegistration storeEnd;
     private long trustedFrom;
     private TimeSpan trustedFor;
     private string? reason;
@@ -55,12 +55,6 @@ internal sealed class RenewedLease : IAsyncDisposable
     }
 
     public long Id { get; }
-
-    /// <summary>
-    /// The store's history of revisions in which the lease was granted. A restore ends that history. It may bring the
-    /// lease back, but its holder must then start again (rule H3).
-    /// </summary>
-    public StoreHistory History { get; private set; } = StoreHistory.Endless;
 
     /// <summary>A token that is cancelled when the lease is lost or given up.</summary>
     public CancellationToken Lost { get; }
@@ -106,7 +100,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             lock (gate)
             {
                 return !Lost.IsCancellationRequested
-                    && !History.HasEnded
+                    && !store.History.HasEnded
                     && time.GetElapsedTime(trustedFrom) < trustedFor;
             }
         }
@@ -146,10 +140,7 @@ internal sealed class RenewedLease : IAsyncDisposable
                 .RunAsync(() => lease.GrantAsync(timeToLive, cancellationToken), cancellationToken)
                 .ConfigureAwait(false);
             lease.Confirm(sent, granted);
-            lease.historyEnd = lease.History.Ended.UnsafeRegister(
-                static own => _ = ((RenewedLease)own!).LoseAsync(((RenewedLease)own).History.Reason!).AsTask(),
-                lease
-            );
+            lease.storeEnd = store.History.Ended.Register(() => lease.Lose(store.History.Reason!));
             lease.renewing = lease.RenewAsync(lease.stop.Token);
             return lease;
         }
@@ -190,7 +181,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        _ = historyEnd.Unregister();
+        _ = storeEnd.Unregister();
         await lost.CancelAsync().ConfigureAwait(false);
         await stop.CancelAsync().ConfigureAwait(false);
         brake?.Dispose();
@@ -210,7 +201,7 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     /// <summary>
     /// Retries the revocation with backoff. Waiting for the expiry is not enough, because a lease does not age
-    /// without a leader, and a restore brings it back. Waiters would wait for the rest of its time (rule H3).
+    /// without a leader. Waiters would wait for the rest of its time.
     /// </summary>
     private async Task RevokeLaterAsync()
     {
@@ -255,7 +246,6 @@ internal sealed class RenewedLease : IAsyncDisposable
     private async ValueTask<TimeSpan> GrantAsync(TimeSpan timeToLive, CancellationToken cancellationToken)
     {
         brake?.StopAfter(TimeSpan.Zero);
-        History = store.History;
         try
         {
             return (
@@ -327,11 +317,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         {
             return false;
         }
-        catch (Exception exception)
-            when (exception
-                    is ObjectDisposedException
-                        or LoomException { Code: LoomErrorCode.Stopped or LoomErrorCode.MemberFailed }
-            )
+        catch (Exception exception) when (exception is ObjectDisposedException or LoomException { HasStoreEnded: true })
         {
             await LoseAsync("this member does not run any more: " + exception.Message).ConfigureAwait(false);
         }

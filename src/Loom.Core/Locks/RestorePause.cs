@@ -11,8 +11,8 @@ internal static class RestorePause
 
     /// <summary>
     /// Waits until an operator has ended the pause, if there is one. Call it after a read or a write has succeeded,
-    /// because a replica without data knows of no pause. One call is enough for each history of the store, since only
-    /// a restore starts a pause.
+    /// because a replica without data knows of no pause. One call is enough for the life of a store, since only a
+    /// restore starts a pause, and a restore ends the store.
     /// </summary>
     /// <param name="store">The store whose cluster may be paused.</param>
     /// <param name="subject">What is waiting, for the log, such as "The queue mail".</param>

@@ -3,50 +3,42 @@ using System.Diagnostics.CodeAnalysis;
 namespace Loom.Core.Model;
 
 /// <summary>
-/// Stands for one unbroken sequence of a store's revisions, and signals when that sequence ends, as after a restore
-/// from a backup. Safe from any thread.
+/// Stands for the one sequence of revisions that a store serves, and signals when the cluster no longer continues it,
+/// as after a restore from a backup. Safe from any thread.
 /// </summary>
 /// <remarks>
-/// After a restore, or after members have gone back to older disks, the same revision may name other data. So when an
-/// observer or a client follows such a cluster, its history ends and a new one starts (rule H3). Code that remembers a
-/// revision, a claim or a reservation keeps this object with it, to learn when that is no longer valid.
+/// After a restore, or after members have gone back to older disks, the same revision may name other data. So a client
+/// or an observer that meets such a cluster ends for good, and each of its calls fails from then on (rule H2). A store
+/// has one history for its whole life, so code that remembers a revision, a claim or a reservation need not know of it.
 /// </remarks>
-/// <param name="number">How many histories of this store have ended before this one.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and late callers must find it.")]
 [SuppressMessage("Performance", "CA1852", Justification = "Loom.Client derives from it.")]
-internal class StoreHistory(int number = 0)
+internal class StoreHistory
 {
+    private const string Advice = "Start this process again, or create a new store. Earlier writes may be lost.";
+
     private readonly CancellationTokenSource ended = new();
-    private volatile string? reason;
-
-    /// <summary>
-    /// A history of revisions that never ends, for a store that cannot detect a restore of its cluster.
-    /// </summary>
-    public static StoreHistory Endless { get; } = new();
-
-    public int Number => number;
+    private string? reason;
 
     public CancellationToken Ended => ended.Token;
 
-    /// <summary>
-    /// Why the store's earlier revisions are no longer valid, such as a restore, as a sentence without its period. It
-    /// is null while they are valid.
-    /// </summary>
-    public string? Reason => reason;
+    /// <summary>Why the store has ended, as a sentence without its period. It is null until then.</summary>
+    public string? Reason => Volatile.Read(ref reason);
 
-    public bool HasEnded => reason is not null;
+    public bool HasEnded => Reason is not null;
 
     /// <summary>
-    /// Declares that the store's revisions so far are no longer valid, as after a restore. The callbacks of
-    /// <see cref="Ended"/> run on another thread.
+    /// Ends the store for good. The first reason stays. The callbacks of <see cref="Ended"/> run on another thread.
     /// </summary>
     public void End(string why)
     {
-        reason = why;
-        _ = ended.CancelAsync();
+        if (Interlocked.CompareExchange(ref reason, why, null) is null)
+        {
+            _ = ended.CancelAsync();
+        }
     }
 
-    /// <exception cref="LoomException">NewEpoch, if the history has ended.</exception>
+    /// <exception cref="LoomException">NewEpoch, if the store has ended.</exception>
     public void ThrowIfEnded()
     {
         if (HasEnded)
@@ -55,24 +47,18 @@ internal class StoreHistory(int number = 0)
         }
     }
 
-    /// <summary>
-    /// Creates the error for a call that started before this history of revisions ended, as before a restore of the
-    /// cluster.
-    /// </summary>
+    /// <summary>Creates the error for a call that the store has refused because it has ended.</summary>
     public LoomException Refusal() =>
-        new(
-            LoomErrorCode.NewEpoch,
-            $"{reason}. This call began before, and nothing of it was applied. Earlier writes may be lost: read the keys again."
-        );
+        new(LoomErrorCode.NewEpoch, $"{Reason}. This store has ended, and applies nothing more. {Advice}");
 
-    /// <summary>
-    /// Creates the error that ends a watch when the history of revisions that it follows has ended, as after a restore.
-    /// </summary>
-    /// <param name="compacted">The compacted revision of the new history, if it is known.</param>
-    public WatchCompactedException WatchEnd(long compacted = 0) =>
+    /// <summary>Creates the error for a write that had been sent when the store ended.</summary>
+    public OutcomeUnknownException WriteInDoubt() =>
+        new(LoomErrorCode.NewEpoch, $"{Reason}. This store has ended. Outcome of this write: unknown. {Advice}");
+
+    /// <summary>Creates the error that ends a watch when the store has ended.</summary>
+    public LoomException WatchEnd() =>
         new(
             LoomErrorCode.NewEpoch,
-            $"{reason}. Events that this watch has delivered may be undone. Read the keys again, and watch from the revision after that of the response.",
-            new Revision(Math.Max(1, compacted))
+            $"{Reason}. This store has ended, and events that this watch has delivered may be undone. {Advice}"
         );
 }

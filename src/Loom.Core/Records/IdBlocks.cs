@@ -46,6 +46,9 @@ internal sealed class IdBlocks
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentOutOfRangeException.ThrowIfLessThan(size, 1);
+
+        // A restore may have undone the reservation, and another process may then have reserved the same ids.
+        store.History.ThrowIfEnded();
         if (Take(name) is { } ready)
         {
             return ready;
@@ -68,7 +71,6 @@ internal sealed class IdBlocks
         // A transaction's function may ask for an id, so this write leaves the transaction. A run that is discarded
         // then leaves a gap, which does no harm.
         TransactionReads.Enter(null);
-        StoreHistory history = store.History;
         long last = await PlainRecords.IncrementAsync(Writer.Of(store), Root + name, size, ct).ConfigureAwait(false);
         long first = last - size + 1;
         lock (gate)
@@ -78,7 +80,7 @@ internal sealed class IdBlocks
                 blocks.Clear();
             }
 
-            blocks[name] = new(first, last, history);
+            blocks[name] = new(first, last);
         }
 
         return first;
@@ -86,13 +88,13 @@ internal sealed class IdBlocks
 
     /// <summary>
     /// Returns the next id that this process has reserved for the sequence <paramref name="name"/>, or null if it has
-    /// none left, or its reservation is no longer valid.
+    /// none left.
     /// </summary>
     private long? Take(string name)
     {
         lock (gate)
         {
-            if (!blocks.TryGetValue(name, out Block block) || block.Given == block.Last || block.History.HasEnded)
+            if (!blocks.TryGetValue(name, out Block block) || block.Given == block.Last)
             {
                 return null;
             }
@@ -103,8 +105,7 @@ internal sealed class IdBlocks
     }
 
     /// <summary>
-    /// A block of reserved ids, with the id that was returned last and the last id of the block. It is valid only in
-    /// its history, because a restore may undo the reservation, and another process may then reserve the same ids.
+    /// A block of reserved ids, with the id that was returned last and the last id of the block.
     /// </summary>
-    private readonly record struct Block(long Given, long Last, StoreHistory History);
+    private readonly record struct Block(long Given, long Last);
 }

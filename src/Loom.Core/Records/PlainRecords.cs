@@ -90,13 +90,11 @@ internal static class PlainRecords
     )
     {
         // All steps read the revision of the barrier. Inside a transaction, that is the transaction's own.
-        StoreHistory history = store.History;
         Reader reader = new Reader(store).ForQuery();
         Revision at = await store.ReadBarrierAsync(ct).ConfigureAwait(false);
         RangeQuery first = new(range) { Revision = at, Limit = FirstListStep };
         await foreach (KeyValue pair in Scan.PairsAsync(reader, first, ct).ConfigureAwait(false))
         {
-            history.ThrowIfEnded();
             string key = KeyText.Of(pair.Key);
             yield return new(key, reader.ValueOf(serializer, key, pair)!, pair.ModRevision);
         }

@@ -22,11 +22,9 @@ internal static class Scan
     )
     {
         reader = reader.Pinned();
-        Model.StoreHistory history = reader.Store.History;
         for (RangeQuery? next = query; next is not null; )
         {
             RangeResult step = await StepAsync(reader, next, ReadConsistency.Local, ct).ConfigureAwait(false);
-            history.ThrowIfEnded();
             foreach (KeyValue pair in step.KeyValues)
             {
                 yield return pair;

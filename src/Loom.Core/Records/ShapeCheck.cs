@@ -19,11 +19,11 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
     private readonly RangeQuery query = StoredShape.Query(new MapKeys(map).Records);
     private readonly byte[] versionKey = new MapKeys(map).Version;
     private volatile Result? last;
-    private volatile Tuple<SeenShape, StoreHistory>? seen;
+    private volatile SeenShape? seen;
     private Task? recording;
 
     /// <summary>What this process has last seen of the stored shape, or null if it has not looked yet.</summary>
-    public SeenShape? Seen => seen is (var shape, { HasEnded: false }) ? shape : null;
+    public SeenShape? Seen => seen;
 
     /// <summary>Reads the stored shape again, to learn which members a write must keep. On a replica it never waits.</summary>
     /// <param name="store">The store.</param>
@@ -31,45 +31,40 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
     /// <param name="ct">Stops the waiting.</param>
     public async ValueTask<SeenShape> LookAsync(ILoomStore store, VersionKey key, CancellationToken ct)
     {
-        StoreHistory history = store.History;
         TransactionReads.Enter(null);
         try
         {
             RangeResult read = store is ILoomLocalStore local
                 ? local.Range(query)
                 : await store.RangeAsync(query, ReadConsistency.Local, ct).ConfigureAwait(false);
-            return See(key, Parse(read), history);
+            return See(key, Parse(read));
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
         {
-            return Remember(new(key, UnknownMembers.NotListed), history);
+            return Remember(new(key, UnknownMembers.NotListed));
         }
     }
 
     /// <summary>Returns whether an earlier comparison still allows this use.</summary>
     public bool Allows(ShapeUse use) =>
-        last is { History.HasEnded: false } result
-        && result.Use >= use
-        && (result.Until is not { } until || Environment.TickCount64 < until);
+        last is { } result && result.Use >= use && (result.Until is not { } until || Environment.TickCount64 < until);
 
     /// <summary>Compares the classes with the shape in the replica of this process.</summary>
     public void Compare(ILoomLocalStore store, ShapeUse use)
     {
-        StoreHistory history = store.History;
         try
         {
-            _ = Decide(TransactionReads.RangeOutside(store, query), use, history);
+            _ = Decide(TransactionReads.RangeOutside(store, query), use);
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
         {
-            Skip(history);
+            Skip();
         }
     }
 
     /// <summary>Compares the classes with the stored shape. For a write, it then adds them to that shape.</summary>
     public async Task CompareAsync(ILoomStore store, ShapeUse use, ReadConsistency consistency, CancellationToken ct)
     {
-        StoreHistory history = store.History;
         TransactionReads.Enter(null);
         try
         {
@@ -77,14 +72,11 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
             for (int races = 0; races < MaxRaces; races++)
             {
                 RangeResult read = await store.RangeAsync(query, consistency, ct).ConfigureAwait(false);
-                if (Decide(read, use, history) is { } change)
+                if (Decide(read, use) is { } change)
                 {
                     await store.TransactAsync(change, null, ct).ConfigureAwait(false);
                 }
-                else if (
-                    use != ShapeUse.Write
-                    || await TryAnnounceAsync(store, Parse(read)!, history, ct).ConfigureAwait(false)
-                )
+                else if (use != ShapeUse.Write || await TryAnnounceAsync(store, Parse(read)!, ct).ConfigureAwait(false))
                 {
                     return;
                 }
@@ -94,7 +86,7 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
         {
-            Skip(history);
+            Skip();
         }
         catch (LoomException unknown) when (unknown.Outcome == WriteOutcome.Unknown)
         {
@@ -120,11 +112,10 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
     /// <summary>Returns the error with which a write would be refused, or null. It changes nothing.</summary>
     public async Task<LoomException?> PreviewWriteAsync(ILoomStore store, CancellationToken ct)
     {
-        StoreHistory history = store.History;
         RangeResult read = await store.RangeAsync(query, ReadConsistency.Local, ct).ConfigureAwait(false);
         try
         {
-            _ = Decide(read, ShapeUse.Write, history);
+            _ = Decide(read, ShapeUse.Write);
             return null;
         }
         catch (LoomException refusal)
@@ -140,12 +131,7 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
     /// Makes the version key repeat the stamp of a shape that includes the classes, and then allows writes. From then on, the blind
     /// puts of all processes that have seen an older shape fail. It returns false if the shape or the key has changed meanwhile.
     /// </summary>
-    private async Task<bool> TryAnnounceAsync(
-        ILoomStore store,
-        MapShape stored,
-        StoreHistory history,
-        CancellationToken ct
-    )
+    private async Task<bool> TryAnnounceAsync(ILoomStore store, MapShape stored, CancellationToken ct)
     {
         VersionKey key = default;
         if (stored.Stamp is { } stamp)
@@ -178,17 +164,17 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
             }
         }
 
-        See(key, stored, history);
-        last = new(ShapeUse.Write, history, Until: null);
+        See(key, stored);
+        last = new(ShapeUse.Write, Until: null);
         return true;
     }
 
-    private SeenShape See(VersionKey key, MapShape? stored, StoreHistory history) =>
-        Remember(new(key, own.UnknownIn(stored)) { Stamp = stored?.Stamp }, history);
+    private SeenShape See(VersionKey key, MapShape? stored) =>
+        Remember(new(key, own.UnknownIn(stored)) { Stamp = stored?.Stamp });
 
-    private SeenShape Remember(SeenShape shape, StoreHistory history)
+    private SeenShape Remember(SeenShape shape)
     {
-        seen = new(shape, history);
+        seen = shape;
         return shape;
     }
 
@@ -198,7 +184,7 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
             : null;
 
     /// <summary>Applies the rules to a stored shape. Returns the change of it that must come before a write, or else null.</summary>
-    private Transaction? Decide(RangeResult read, ShapeUse use, StoreHistory history)
+    private Transaction? Decide(RangeResult read, ShapeUse use)
     {
         // A refusal must also end what an empty map has allowed.
         if (last is { Use: ShapeUse.UseKeys })
@@ -216,7 +202,7 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         {
             if (!Allows(ShapeUse.Write))
             {
-                last = new(ShapeUse.ReadRecord, history, Until: null);
+                last = new(ShapeUse.ReadRecord, Until: null);
             }
 
             return null;
@@ -231,15 +217,14 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         }
 
         // A map that had neither a shape nor a record may get both at any moment.
-        last = new(stored is null ? use : ShapeUse.ReadRecord, history, Environment.TickCount64 + RecheckMilliseconds);
+        last = new(stored is null ? use : ShapeUse.ReadRecord, Environment.TickCount64 + RecheckMilliseconds);
         return null;
     }
 
     /// <summary>Lets a user pass who has rights to only some records. Such a user may neither see nor change the shape of all.</summary>
-    private void Skip(StoreHistory history) =>
-        last = new(ShapeUse.Write, history, Environment.TickCount64 + RecheckMilliseconds);
+    private void Skip() => last = new(ShapeUse.Write, Environment.TickCount64 + RecheckMilliseconds);
 
-    private sealed record Result(ShapeUse Use, StoreHistory History, long? Until);
+    private sealed record Result(ShapeUse Use, long? Until);
 }
 
 /// <summary>What a caller is about to do with a map. A comparison that allows one use allows those before it too.</summary>

@@ -104,7 +104,6 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
             isCopyDue && !done.KeepsRevision ? done.CopyReason
             : isKept && done.Position != target
                 ? "The target has another position than the store expects. One of them was set back to an older copy, or the target is new."
-            : !isKept && process.History.HasEnded ? process.History.Reason + "."
             : null;
         if (reason is not null)
         {
@@ -164,11 +163,6 @@ internal sealed class SubscriptionLedger(SubscriptionProcess process, LockHandle
             GivenWaySince = null,
         };
         await SaveAsync().ConfigureAwait(false);
-        if (next.CopyReason is not null)
-        {
-            process.History = lead.RenewedLease.History;
-        }
-
         return position;
     }
 

@@ -19,12 +19,4 @@ internal sealed record SubscriptionProcess(
     SubscriptionOptions Options,
     WithHandler WithHandler,
     ILogger? Log
-)
-{
-    /// <summary>
-    /// The store's history of revisions in which this process last copied the map for the subscription, or else in
-    /// which it started. If that has ended, as after a restore, the process knows that the cluster has lost writes,
-    /// even if the subscriber keeps no position.
-    /// </summary>
-    public StoreHistory History { get; set; } = Store.History;
-}
+);

@@ -30,8 +30,6 @@ internal sealed class SubscriptionTerm<
             .WaitAsync(map.Store, $"The subscription {process.Keys}", process.Log, ct)
             .ConfigureAwait(false);
 
-        // An observer that is copying the data of yet another restore reports no pause.
-        lead.RenewedLease.History.ThrowIfEnded();
         await ledger.LoadAsync(ct).ConfigureAwait(false);
         try
         {
@@ -169,7 +167,7 @@ internal sealed class SubscriptionTerm<
 
     /// <summary>
     /// Passes one batch of changes to the subscriber. A fenced write before that proves that this process still leads
-    /// the subscription, and that the changes belong to the <c>StoreHistory</c> in which its progress is stored.
+    /// the subscription.
     /// </summary>
     private Task DeliverAsync(
         List<LoomChange<TKey, TValue>> changes,

@@ -24,27 +24,16 @@ internal sealed class JobScheduleService(JobQueue jobs, JobSchedule schedule, IL
         await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
         try
         {
-            while (!stoppingToken.IsCancellationRequested)
+            bool isStored = await Retries
+                .RunAsync(() => Jobs.DeclareAsync(schedule, stoppingToken), PauseAfter, stoppingToken)
+                .ConfigureAwait(false);
+            if (!isStored)
             {
-                // Declare the schedule again when the cluster gets another history, as by a restore. That state may be
-                // older than this version of the application (rule H3).
-                using CancellationTokenSource next = CancellationTokenSource.CreateLinkedTokenSource(
-                    stoppingToken,
-                    Jobs.History.Ended
-                );
-                if (
-                    !await Retries
-                        .RunAsync(() => Jobs.DeclareAsync(schedule, stoppingToken), PauseAfter, stoppingToken)
-                        .ConfigureAwait(false)
-                )
-                {
-                    log.ScheduleNotPutBack(schedule.Name, Jobs.Name);
-                }
-
-                NoteBegun();
-                _ = declared.TrySetResult();
-                await Task.Delay(Timeout.Infinite, next.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                log.ScheduleNotPutBack(schedule.Name, Jobs.Name);
             }
+
+            NoteBegun();
+            _ = declared.TrySetResult();
         }
         catch (ObjectDisposedException)
         {

@@ -63,8 +63,6 @@ public sealed partial class JobQueue
 
     internal JobReads Reads { get; }
 
-    internal StoreHistory History => store?.History ?? StoreHistory.Endless;
-
     /// <summary>Returns whether a restore has paused all queues of the store, whatever their own status says.</summary>
     internal async Task<bool> IsPausedAfterRestoreAsync(CancellationToken token) =>
         (await Store.GetInfoAsync(token).ConfigureAwait(false)).IsPausedAfterRestore;

@@ -32,8 +32,7 @@ internal static class JobTrees
         {
             foreach ((KeyRange tree, Compare[] conditions) in TreesIn(transaction, []))
             {
-                await ShrinkAsync(store, tree, new(conditions, [], []) { History = transaction.History }, token)
-                    .ConfigureAwait(false);
+                await ShrinkAsync(store, tree, new(conditions, [], []), token).ConfigureAwait(false);
             }
         }
 

@@ -161,10 +161,7 @@ internal sealed class SharedEntries(TransactionRunner run)
                 return;
             }
 
-            Transaction whole = Together(Array.ConvertAll(batch, one => one.Transaction)) with
-            {
-                History = batch.Select(one => one.Transaction.History).MinBy(history => history?.Number),
-            };
+            Transaction whole = Together(Array.ConvertAll(batch, one => one.Transaction));
             TransactionResult result = await run(whole, default).ConfigureAwait(false);
             IEnumerable<TransactionResult> own = result.WasConfirmedByRetry
                 ? Enumerable.Repeat(result with { Succeeded = false }, batch.Length)

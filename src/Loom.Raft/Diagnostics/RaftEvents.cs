@@ -71,7 +71,6 @@ internal static class RaftEvents
     public static readonly EventId ClockAgrees = new(2062, nameof(ClockAgrees));
     public static readonly EventId ClockPaused = new(2063, nameof(ClockPaused));
     public static readonly EventId NoAgreedDate = new(2066, nameof(NoAgreedDate));
-    public static readonly EventId HistoryLeft = new(2140, nameof(HistoryLeft));
     public static readonly EventId ObserverIsNewer = new(2141, nameof(ObserverIsNewer));
     public static readonly EventId ObserverOfOtherCluster = new(2142, nameof(ObserverOfOtherCluster));
     public static readonly EventId BulkWorkGoesOn = new(2143, nameof(BulkWorkGoesOn));

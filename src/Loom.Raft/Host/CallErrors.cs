@@ -38,7 +38,7 @@ internal static class CallErrors
             RaftErrorCode.NoSpace => "the disk of this member is full",
             RaftErrorCode.OutcomeLost =>
                 "this member took its state from another one, and the session of the write had ended",
-            RaftErrorCode.NewHistory => "the cluster was restored or has gone back, and this observer follows it",
+            RaftErrorCode.NewHistory => "the cluster was restored or has gone back, so this observer has ended",
             _ => code.ToString(),
         };
         return $"{char.ToUpperInvariant(what[0])}{what[1..]}{(detail is null ? "" : $" ({detail})")}.";

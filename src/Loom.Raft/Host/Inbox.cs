@@ -88,20 +88,11 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
     /// <param name="write">The bytes of the write, which are copied.</param>
     /// <param name="isReserved">True if the write may use the reserve of full queues. Both writes must have the same
     /// value.</param>
-    /// <param name="history">The <see cref="ProposalBody.History"/> of the write. Both writes must have the same
-    /// value.</param>
     /// <param name="caller">The call that receives the result.</param>
     /// <param name="began">The time of the call, in nanoseconds.</param>
     /// <param name="part">The position of the write in the shared request, or 0 if it did not join.</param>
     /// <returns>The request that the write has joined, or null if the write needs a request of its own.</returns>
-    public ProposalRequest? TryJoin(
-        ReadOnlySpan<byte> write,
-        bool isReserved,
-        int? history,
-        object caller,
-        long began,
-        out int part
-    )
+    public ProposalRequest? TryJoin(ReadOnlySpan<byte> write, bool isReserved, object caller, long began, out int part)
     {
         lock (gate)
         {
@@ -111,7 +102,7 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
                 return null;
             }
 
-            part = lastWrite.Join(write, isReserved, history, caller, began);
+            part = lastWrite.Join(write, isReserved, caller, began);
             if (part == 0)
             {
                 return null;

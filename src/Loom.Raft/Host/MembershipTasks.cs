@@ -94,7 +94,7 @@ internal sealed class MembershipTasks(
         }
         core.Inputs.Hears = running.Peers.Heard(configuration);
         formation.Report(core.NoQuorum(context.Now()) ? MemberId.None : core.Leader, running.Log.LastIndex);
-        if (!announcesLineage && running.Applier.Lineage is { FormedAt: not 0 } lineage)
+        if (!announcesLineage && running.Applier.Lineage is { TokenProof: not 0 } lineage)
         {
             // Only a cluster that has had a leader replaces another one (rule H4).
             announcesLineage = true;

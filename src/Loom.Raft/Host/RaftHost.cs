@@ -112,9 +112,8 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     public ValueTask<ProposalResult> Share(
         ReadOnlySpan<byte> write,
         bool isReserved,
-        int history,
         CancellationToken cancellationToken
-    ) => Propose(write, new() { History = history }, isReserved, null, cancellationToken);
+    ) => Propose(write, default, isReserved, null, cancellationToken);
 
     /// <summary>
     /// Returns the error for a call that the inbox has refused: Overloaded if it is full, and Stopped if it is closed.
@@ -201,10 +200,10 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
         int part = 0;
         ProposalRequest? request = shared.IsEmpty
             ? null
-            : Context.Inbox.TryJoin(shared, isReserved, body.History, call, now, out part);
+            : Context.Inbox.TryJoin(shared, isReserved, call, now, out part);
         if (request is null)
         {
-            body = shared.IsEmpty ? body : new(shared) { History = body.History };
+            body = shared.IsEmpty ? body : new(shared);
             request = new(body, now + (Context.Options.RequestTimeout.Ticks * 100), isReserved, call)
             {
                 Began = now,

@@ -135,7 +135,6 @@ internal sealed class ReplicaOpening(
                 Seed = context.Settings.Seed ^ 0x5DEECE66D,
                 LeaderNote = new LeaderNote(
                     incarnation,
-                    (context.Settings.Date() - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMillisecond,
                     LeaderNote.ProofOf(InitialConfiguration.TokenHash(identity.Token))
                 ).Encode(),
                 HeartbeatNanoseconds = context.Options.HeartbeatInterval.Ticks * 100,

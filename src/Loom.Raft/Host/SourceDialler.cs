@@ -11,12 +11,6 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// A history that an observer could switch to, with its members. A member with a quorum has said that this history
-/// replaces the observer's, as after a restore (rule H2).
-/// </summary>
-internal sealed record NextHistory(Lineage Lineage, Configuration Members);
-
-/// <summary>
 /// Finds the member that feeds an observer, its source. It prefers a member in the observer's own datacenter, then any
 /// other member, and then a seed.
 /// </summary>
@@ -25,6 +19,7 @@ internal sealed class SourceDialler(
     RaftNodeOptions options,
     ChannelSettings channels,
     FeedReceiver receiver,
+    Func<long> lastWriteIndex,
     TlsFiles? tls,
     Func<long> now
 )
@@ -68,9 +63,10 @@ internal sealed class SourceDialler(
     /// <param name="last">A member to try only after the others in its datacenter, such as the leader.</param>
     /// <param name="failed">The previous source, which is tried after all other members.</param>
     /// <param name="problems">Receives one sentence for each address that failed.</param>
-    /// <param name="offers">Receives each history that the observer could follow instead.</param>
+    /// <param name="successors">Receives the id of each cluster whose history has replaced the observer's, and has all
+    /// of the observer's writes (rule H2).</param>
     /// <returns>The connection, or null if no source was found.</returns>
-    public SourceConnection? Dial(MemberId last, MemberId failed, List<string> problems, List<NextHistory> offers)
+    public SourceConnection? Dial(MemberId last, MemberId failed, List<string> problems, List<ulong> successors)
     {
         if (Members is null)
         {
@@ -89,7 +85,7 @@ internal sealed class SourceDialler(
         return Members is null
             ? null
             : First(urls.Union(options.Seeds), problems, (address, at) =>
-                Subscribe(address, at, receiver.Received, offers)
+                Subscribe(address, at, receiver.Received, successors)
             );
     }
 
@@ -99,17 +95,6 @@ internal sealed class SourceDialler(
         IReadOnlyList<string> urls = Members?.Find(member)?.PeerUrls ?? [];
         using SourceConnection? found = First(urls, [], (address, at) => Greet(address, at, static (made, _) => made));
         return found is not null;
-    }
-
-    /// <summary>
-    /// Switches to the cluster history that replaces the observer's, as after a restore from a backup. From now on the
-    /// observer dials that history's members first, and accepts no earlier history.
-    /// </summary>
-    public void Follow(NextHistory next)
-    {
-        receiver.Restart(next.Lineage);
-        Volatile.Write(ref clusterId, next.Lineage.Cluster);
-        Members = next.Members;
     }
 
     /// <summary>Returns whether a member in the observer's own datacenter would feed it now.</summary>
@@ -200,17 +185,17 @@ internal sealed class SourceDialler(
 
     private bool IsHome(Member member) => member.Datacenter == options.Datacenter;
 
-    private SourceConnection Subscribe(PeerAddress address, IPEndPoint at, long after, List<NextHistory> offers) =>
+    private SourceConnection Subscribe(PeerAddress address, IPEndPoint at, long after, List<ulong> successors) =>
         Greet(address, at, (connection, theirs) =>
         {
             Lineage own = receiver.Lineage;
-            Lineage? next = connection.Subscribe(
-                new Subscription(after, options.MaxProposalBytes, own.Position, own.Ancestry)
-            );
-            if (next is not null)
+            HistoryPosition lastWrite = own.PositionAt(lastWriteIndex()) ?? own.Position;
+            if (!connection.Subscribe(new(after, options.MaxProposalBytes, own.Position, lastWrite, own.Ancestry)))
             {
-                offers.Add(new NextHistory(next, theirs.Current!));
-                throw new WireException(HistoryEnd.Why(own.Cluster, next.Cluster));
+                successors.Add(theirs.ClusterId);
+                throw new WireException(
+                    $"the history of its cluster {theirs.ClusterId:x} has replaced that of the observer"
+                );
             }
 
             if (theirs.Current?.Find(theirs.From)?.Datacenter == silentDatacenter)

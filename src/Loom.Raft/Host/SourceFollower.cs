@@ -30,11 +30,6 @@ internal sealed class SourceFollower
     private readonly LogThrottle problemLine = new();
     private int failedInstalls;
     private bool isTooLarge;
-
-    // The position of the current state, unless a backup has already saved that state.
-    private HistoryPosition unkept;
-    private string? obstacle;
-    private volatile bool isBetweenHistories;
     private volatile SourceConnection? current;
     private volatile string? problem = "no seed has responded yet";
 
@@ -65,6 +60,7 @@ internal sealed class SourceFollower
             context.Options,
             context.Settings.Channels,
             receiver,
+            LastWriteIndex,
             context.Settings.Tls,
             context.Now
         );
@@ -75,15 +71,8 @@ internal sealed class SourceFollower
 
     public SourceDialler Dialler { get; }
 
-    /// <summary>The reason why the observer has no source or no usable state, or null if it has both.</summary>
-    public string? Problem =>
-        problem ?? (isBetweenHistories ? "this observer copies the data of its cluster's new history" : null);
-
-    /// <summary>
-    /// True while the observer has given up its state, because its cluster was restored or has lost committed entries,
-    /// and has not received the replacing state yet.
-    /// </summary>
-    public bool IsBetweenHistories => isBetweenHistories;
+    /// <summary>The reason why the observer has no source, or null if it has one.</summary>
+    public string? Problem => problem;
 
     /// <inheritdoc cref="SourceClock.SourceLacksData"/>
     public bool SourceLacksData => clock.SourceLacksData;
@@ -112,11 +101,7 @@ internal sealed class SourceFollower
     public void ReportIfWanted() => current?.ReportIfWanted();
 
     /// <inheritdoc cref="FeedReceiver.Switched"/>
-    public void Switched()
-    {
-        isBetweenHistories = false;
-        receiver.Switched();
-    }
+    public void Switched() => receiver.Switched();
 
     /// <summary>
     /// Disconnects from the source, so that another member is dialled first. It does nothing while a snapshot is being
@@ -150,12 +135,15 @@ internal sealed class SourceFollower
         while (!Stopped.IsSet)
         {
             List<string> problems = [];
-            List<NextHistory> offers = [];
+            List<ulong> successors = [];
             long began = context.Now();
-            using SourceConnection? connection = Dialler.Dial(board.Status.Leader, failed, problems, offers);
-            if (connection is null && Choose(offers) is { } next && TryLeaveFor(next))
+            using SourceConnection? connection = Dialler.Dial(board.Status.Leader, failed, problems, successors);
+
+            // There is no way back, so the observer must have lacked a source for longer than an election takes.
+            if (connection is null && successors is [var successor, ..] && board.Status.NoQuorum)
             {
-                continue;
+                End(successor);
+                return;
             }
 
             if (connection is not null)
@@ -182,62 +170,26 @@ internal sealed class SourceFollower
     }
 
     /// <summary>
-    /// Chooses among the cluster histories that members have offered in place of the observer's own, as after a
-    /// restore, when no member of its own history feeds it. Returns null to keep the present one. The observer switches
-    /// to another cluster only after it has lacked a source for longer than an election takes, because there is no way
-    /// back (rule H2).
+    /// Returns the index of the last entry that must not be lost. Each entry that is not applied yet may be such a one.
     /// </summary>
-    private NextHistory? Choose(List<NextHistory> offers) =>
-        offers.Find(offer => offer.Lineage.Cluster == Dialler.ClusterId)
-        ?? (
-            board.Status.NoQuorum && offers.Count > 0
-                ? offers.Aggregate(
-                    (best, offer) => offer.Lineage.Ancestry.Continues(best.Lineage.Ancestry) ? offer : best
-                )
-                : null
-        );
+    private long LastWriteIndex() =>
+        board.Status.AppliedIndex < receiver.Received ? receiver.Received : context.Options.LastWriteIndex();
 
     /// <summary>
-    /// Switches the observer to the history of a restored cluster, or of one that has lost entries, after the
-    /// application has had the chance to save the old state (rule H3). If that fails, it pauses and returns false, and
-    /// the observer stays as it is.
+    /// Ends the observer for good, because another history has replaced its own (rule H2). That history has all of the
+    /// observer's writes, so nothing is lost when the process stops and the observer deletes its copy.
     /// </summary>
-    private bool TryLeaveFor(NextHistory next)
+    private void End(ulong successor)
     {
-        unkept = receiver.Received > 0 ? receiver.Lineage.Position : unkept;
-        bool isSuccessor = next.Lineage.Earlier is [.., var replaced] && replaced.Id == unkept.Cluster;
-        HistoryEnd end = new(HistoryEnd.Why(Dialler.ClusterId, next.Lineage.Cluster), !next.Lineage.Contains(unkept))
-        {
-            ArchivedUntil = isSuccessor ? next.Lineage.ArchivedUntil : 0,
-        };
-        while (board.Status.AppliedIndex < receiver.Received && !Stopped.Wait(5)) { }
-
-        Task before = context.Options.BeforeNewHistory?.Invoke(end) ?? Task.CompletedTask;
-        while (!before.IsCompleted && !Stopped.Wait(5)) { }
-
-        if (!before.IsCompletedSuccessfully)
-        {
-            obstacle = $"{before.Exception?.InnerException?.Message}";
-            Report([]);
-            _ = Stopped.Wait(TimeSpan.FromTicks(new FetchLimits().ProblemPause / 100));
-            return false;
-        }
-
-        if (end.IsNewer)
-        {
-            unkept = default;
-        }
-
-        obstacle = null;
-        isBetweenHistories = true;
-        Dialler.Follow(next);
-        context.Runner.Bring(new HistoryLeft());
-        context.Log.LogWarning(
-            RaftEvents.HistoryLeft,
-            "{Reason}. This observer copies the data anew, and its watches, locks and claims end",
-            end.Reason
+        string reason =
+            successor == Dialler.ClusterId
+                ? $"The cluster {successor:x} has lost entries that it had committed: its members run on older copies of their disks"
+                : $"The cluster {Dialler.ClusterId:x} was restored or recovered, and {successor:x} takes its place";
+        problem = reason;
+        context.Options.OnReplaced?.Invoke(reason);
+        context.Runner.Bring(
+            new HostFailed(new RaftException(RaftErrorCode.NewHistory, $"{reason}. Start this process again."))
         );
-        return true;
     }
 
     /// <summary>
@@ -250,7 +202,6 @@ internal sealed class SourceFollower
         found(Dialler.ClusterId);
         current = connection;
         problem = null;
-        obstacle = null;
         context.NewThread("loom observe send", () => connection.SendAll(clock, context.Options, Applied)).Start();
         context.Log.LogInformation(RaftEvents.SourceFound, "The member {Source} feeds this observer", name);
         try
@@ -331,7 +282,7 @@ internal sealed class SourceFollower
 
     private void Report(List<string> problems)
     {
-        problem = $"no member feeds this observer. {obstacle ?? string.Join(" ", problems.Distinct().Take(8))}";
+        problem = $"no member feeds this observer. {string.Join(" ", problems.Distinct().Take(8))}";
         if (!Stopped.IsSet && !isTooLarge && problemLine.TryTake(context.Now()))
         {
             context.Log.LogWarning(RaftEvents.SourceLost, "This observer looks for a source: {Problem}", problem);

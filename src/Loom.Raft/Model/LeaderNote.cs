@@ -9,14 +9,13 @@ namespace Loom.Raft.Model;
 /// <see cref="Lineage"/> needs, because applying an entry may depend on nothing but the log.
 /// </summary>
 /// <remarks><code>
-/// u64 process │ i64 started at │ u64 token proof
+/// u64 process │ u64 token proof
 /// </code></remarks>
 /// <param name="Process">The random number of the leader's process (<see cref="LeaderTerm.Process"/>).</param>
-/// <param name="StartedAt">When that process opened its state, in milliseconds since 1970 by its own clock.</param>
 /// <param name="TokenProof">The result of <see cref="ProofOf"/> for the cluster's token.</param>
-internal readonly record struct LeaderNote(ulong Process, long StartedAt, ulong TokenProof)
+internal readonly record struct LeaderNote(ulong Process, ulong TokenProof)
 {
-    private const int Bytes = 24;
+    private const int Bytes = 16;
 
     /// <summary>
     /// Returns a value by which a token can be recognized without revealing its hash. That hash is enough to be
@@ -44,16 +43,13 @@ internal readonly record struct LeaderNote(ulong Process, long StartedAt, ulong 
     public static LeaderNote Of(in Entry entry)
     {
         WireReader reader = new(entry.Body.Span);
-        return entry is { Kind: EntryKind.NoOp, Body.Length: Bytes }
-            ? new(reader.UInt64(), reader.Int64(), reader.UInt64())
-            : default;
+        return entry is { Kind: EntryKind.NoOp, Body.Length: Bytes } ? new(reader.UInt64(), reader.UInt64()) : default;
     }
 
     public byte[] Encode()
     {
         WireWriter writer = new(Bytes);
         writer.UInt64(Process);
-        writer.Int64(StartedAt);
         writer.UInt64(TokenProof);
         return writer.Written.ToArray();
     }

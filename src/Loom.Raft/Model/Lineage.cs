@@ -18,7 +18,7 @@ internal readonly record struct EarlierCluster(ulong Id, ulong TokenProof);
 /// With it, a replica can tell whether an entry that an observer or a client has seen is still part of the cluster's
 /// history (rules H1 and H2). It is computed from the log alone, and is stored in checkpoints, snapshots and backups.
 /// <code>
-/// u64 cluster │ i64 index │ i64 formed at │ u64 token proof │ u64 copy of │ i64 archived until
+/// u64 cluster │ i64 index │ u64 token proof │ u64 copy of
 /// u32 n, n × (i64 term │ u64 process │ i64 first index) │ u32 n, n × (u64 cluster │ u64 token proof)
 /// </code>
 /// </summary>
@@ -40,21 +40,11 @@ internal sealed record Lineage
     /// <summary>The index of the last committed entry whose term this lineage records.</summary>
     public long Index { get; init; }
 
-    /// <summary>
-    /// The <see cref="LeaderNote.StartedAt"/> of this cluster's first leader, or 0 if it has had no leader yet.
-    /// </summary>
-    public long FormedAt { get; init; }
-
+    /// <summary>The <see cref="LeaderNote.TokenProof"/> of this cluster's leaders, or 0 if it has had no leader yet.</summary>
     public ulong TokenProof { get; init; }
 
     /// <summary>The id of the cluster of which this one is a restored copy, or 0 if it is no copy.</summary>
     public ulong CopyOf { get; init; }
-
-    /// <summary>
-    /// If this cluster has replaced another from its archive, the date until which that archive is complete, in
-    /// milliseconds since 1970. Otherwise it is 0.
-    /// </summary>
-    public long ArchivedUntil { get; init; }
 
     /// <summary>The most recent terms in ascending order, including those from before a restore.</summary>
     public IReadOnlyList<LeaderTerm> Terms { get; init; } = [];
@@ -65,7 +55,7 @@ internal sealed record Lineage
     public HistoryPosition Position =>
         Terms is [.., var last] ? new(Cluster, last.Process, last.Term, Index) : new(Cluster, 0, 0, Index);
 
-    public Ancestry Ancestry => new(Cluster, FormedAt, [.. Earlier.Select(one => one.Id)]);
+    public Ancestry Ancestry => new(Cluster, [.. Earlier.Select(one => one.Id)]);
 
     /// <summary>
     /// Returns whether the log that produced this state has the entry that <paramref name="position"/> identifies, and
@@ -128,8 +118,8 @@ internal sealed record Lineage
 
     /// <summary>Returns the lineage with which a new cluster starts when it is restored from this state.</summary>
     /// <param name="from">The id of the cluster that made the backup.</param>
-    /// <param name="isCopy">True if the new cluster is an independent copy. It then continues no other cluster, so no
-    /// observer or client moves over to it.</param>
+    /// <param name="isCopy">True if the new cluster is an independent copy. It then continues no other cluster, so it
+    /// ends no observer or client.</param>
     public Lineage Restored(ulong from, bool isCopy) =>
         new()
         {
@@ -143,10 +133,8 @@ internal sealed record Lineage
     {
         writer.UInt64(Cluster);
         writer.Int64(Index);
-        writer.Int64(FormedAt);
         writer.UInt64(TokenProof);
         writer.UInt64(CopyOf);
-        writer.Int64(ArchivedUntil);
         writer.List(Terms, static (writer, term) =>
         {
             writer.Int64(term.Term);
@@ -167,10 +155,8 @@ internal sealed record Lineage
         {
             Cluster = reader.UInt64(),
             Index = reader.Int64(),
-            FormedAt = reader.Int64(),
             TokenProof = reader.UInt64(),
             CopyOf = reader.UInt64(),
-            ArchivedUntil = reader.Int64(),
             Terms = reader.List(24, static (ref item) => new LeaderTerm(item.Int64(), item.UInt64(), item.Int64())),
             Earlier = reader.List(16, static (ref item) => new EarlierCluster(item.UInt64(), item.UInt64())),
         };
@@ -180,7 +166,6 @@ internal sealed record Lineage
         LeaderNote note = LeaderNote.Of(first);
         return this with
         {
-            FormedAt = FormedAt == 0 ? note.StartedAt : FormedAt,
             TokenProof = note.TokenProof,
             Terms = [.. Terms.TakeLast(MaxTerms - 1), new(first.Term, note.Process, first.Index)],
         };

@@ -58,8 +58,7 @@ public enum RaftErrorCode
     MembershipRefused = 14,
 
     /// <summary>
-    /// While the call was pending on this observer, the cluster was restored from a backup, or its disks were reset to
-    /// older copies.
+    /// The cluster was restored, or its disks were reset to older copies, so this observer has ended for good.
     /// </summary>
     NewHistory = 15,
 }

@@ -184,16 +184,16 @@ public sealed class RaftNodeOptions
     internal Func<CancellationToken, Task<string?>>? FormationCheck { get; set; }
 
     /// <summary>
-    /// A callback that an observer runs before it replaces its state with that of another history, while the old state
-    /// can still be captured. If the task fails, the observer keeps its state and retries later.
+    /// A callback that an observer runs just before it ends for good, because a restored cluster has replaced its own
+    /// (rule H2). It gets the reason, as a sentence without its period.
     /// </summary>
-    internal Func<Model.HistoryEnd, Task>? BeforeNewHistory { get; set; }
+    internal Action<string>? OnReplaced { get; set; }
 
     /// <summary>
-    /// On an observer, returns the file in which it has saved its state of a lost history, or null if no such file
-    /// exists. The observer reports the file to its source.
+    /// On an observer, returns the index of the last applied entry whose loss would matter to the application (rule H3).
+    /// By default each entry matters.
     /// </summary>
-    internal Func<string?> KeptCopy { get; set; } = static () => null;
+    internal Func<long> LastWriteIndex { get; set; } = static () => long.MaxValue;
 
     /// <summary>
     /// On an observer, returns the revision up to which it has erased compacted values. The observer reports that to

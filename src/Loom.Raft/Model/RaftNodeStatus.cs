@@ -60,8 +60,8 @@ public sealed record RaftNodeStatus
     /// <summary>On an observer, true if its last source has lost records of which no member has a copy.</summary>
     internal bool SourceLacksData { get; init; }
 
-    /// <summary>Up to ten observers that have, or have kept, entries which this cluster has lost.</summary>
-    internal IReadOnlyList<Model.NewerObserver> NewerObservers { get; init; } = [];
+    /// <summary>The names of up to ten observers that have entries which this cluster has lost.</summary>
+    internal IReadOnlyList<string> NewerObservers { get; init; } = [];
 
     /// <summary>The index of the last entry in this replica's log.</summary>
     public long LastIndex { get; init; }

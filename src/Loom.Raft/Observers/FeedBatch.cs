@@ -28,11 +28,5 @@ internal readonly record struct SourceView(long Term, MemberId Leader, long Appl
 /// </summary>
 internal sealed record SourceChanged(MemberId Source) : ReplicaEvent;
 
-/// <summary>
-/// The event that the observer has given up its state because the cluster's history has changed, for example in a
-/// restore from a backup. Its next snapshot belongs to the new history (rule H3).
-/// </summary>
-internal sealed record HistoryLeft : ReplicaEvent;
-
 /// <summary>The event that the source has responded to the observer's request for a read index.</summary>
 internal sealed record ReadIndexReceived(ReadResponse Response) : ReplicaEvent;

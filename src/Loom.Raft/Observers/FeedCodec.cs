@@ -10,8 +10,8 @@ namespace Loom.Raft.Observers;
 /// frames as between members.
 /// <code>
 ///  Subscribe     last entry that the observer has i64, 0 without a state │ its largest write i64 │ its position:
-///                process u64, term i64, index i64 │ its Ancestry
-///  NewHistory    the source's Lineage, in place of the first heartbeat
+///                process u64, term i64, index i64 │ the position of its last write, alike │ its Ancestry
+///  NewHistory    empty, in place of the first heartbeat: the source's history has replaced the observer's
 ///  Feed          term i64 │ leader u64 │ applied i64 │ log time i64 │ hash u128 │ index before the first i64 │ entries
 ///  ReadRequest   round u64 │ may use a read lease u8
 ///  ReadResponse  round u64 │ read index i64; -1: refused
@@ -31,9 +31,8 @@ internal static class FeedCodec
     {
         writer.Int64(request.After);
         writer.Int64(request.LargestWrite);
-        writer.UInt64(request.Position.Leader);
-        writer.Int64(request.Position.Term);
-        writer.Int64(request.Position.Index);
+        Encode(writer, request.Position);
+        Encode(writer, request.LastWrite);
         request.Ancestry.Encode(writer);
     }
 
@@ -43,9 +42,22 @@ internal static class FeedCodec
         WireReader reader = new(body);
         long after = reader.Int64();
         long largestWrite = reader.Int64();
-        HistoryPosition position = new(0, reader.UInt64(), reader.Int64(), reader.Int64());
+        HistoryPosition position = DecodePosition(ref reader);
+        HistoryPosition lastWrite = DecodePosition(ref reader);
         Ancestry ancestry = Ancestry.Decode(ref reader);
-        return new Subscription(after, largestWrite, position with { Cluster = ancestry.Cluster }, ancestry);
+        return new Subscription(
+            after,
+            largestWrite,
+            position with
+            {
+                Cluster = ancestry.Cluster,
+            },
+            lastWrite with
+            {
+                Cluster = ancestry.Cluster,
+            },
+            ancestry
+        );
     }
 
     public static void Encode(WireWriter writer, FeedBatch batch)
@@ -133,6 +145,16 @@ internal static class FeedCodec
         WireReader reader = new(body);
         return new AppliedReport(reader.Int64(), reader.Int64());
     }
+
+    private static void Encode(WireWriter writer, in HistoryPosition position)
+    {
+        writer.UInt64(position.Leader);
+        writer.Int64(position.Term);
+        writer.Int64(position.Index);
+    }
+
+    private static HistoryPosition DecodePosition(ref WireReader reader) =>
+        new(0, reader.UInt64(), reader.Int64(), reader.Int64());
 }
 
 /// <summary>The first request of an observer to a source, in which it says what it already has.</summary>
@@ -140,8 +162,15 @@ internal static class FeedCodec
 /// <param name="LargestWrite">The largest write that the observer accepts, in bytes. A source with a lower limit
 /// refuses the observer.</param>
 /// <param name="Position">The observer's position, which the source's history must contain.</param>
+/// <param name="LastWrite">The position of the last entry whose loss would matter (rule H3).</param>
 /// <param name="Ancestry">The ancestry of the cluster that the observer follows.</param>
-internal sealed record Subscription(long After, long LargestWrite, HistoryPosition Position, Ancestry Ancestry);
+internal sealed record Subscription(
+    long After,
+    long LargestWrite,
+    HistoryPosition Position,
+    HistoryPosition LastWrite,
+    Ancestry Ancestry
+);
 
 /// <summary>
 /// An observer's request for a read index. One request serves all of its reads that are waiting (rule R1).

@@ -188,8 +188,7 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     {
         Lineage own = source.Member.Lineage;
         Ancestry theirs = request.Ancestry;
-        bool contains = own.Contains(request.Position);
-        if (theirs.Cluster == 0 || (theirs.Cluster == own.Cluster && contains))
+        if (theirs.Cluster == 0 || (theirs.Cluster == own.Cluster && own.Contains(request.Position)))
         {
             return true;
         }
@@ -201,12 +200,17 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
             return false;
         }
 
-        if (!contains)
+        if (!own.Contains(request.LastWrite))
         {
-            source.Visits.IsNewer(observer.From, observer.Name, request.Position, own.Cluster);
+            // The observer deletes its copy when it stops, so it must not be told to end (rule H3).
+            source.Visits.IsNewer(observer.From, observer.Name, request.LastWrite.Index);
+            Refuse(
+                $"its cluster {own.Cluster:x} lacks writes that the observer has, because it was restored or its members went back to older copies of their disks. {ObserverVisits.Advice}"
+            );
+            return false;
         }
 
-        connection.Send(FrameKind.NewHistory, source.Encode(own, static (writer, one) => one.Encode(writer)));
+        connection.Send(FrameKind.NewHistory, source.Encode(own, static (_, _) => { }));
         stage = Stage.Refused;
         return false;
     }

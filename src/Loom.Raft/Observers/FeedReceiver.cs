@@ -32,8 +32,7 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     private volatile Lineage lineage = Lineage.Empty;
 
     /// <summary>
-    /// The terms and restores that have produced what this observer has received, or those of the cluster history that
-    /// is going to replace it after a restore. Any thread may read it.
+    /// The terms and restores that have produced what this observer has received. Any thread may read it.
     /// </summary>
     public Lineage Lineage => lineage;
 
@@ -58,16 +57,6 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     /// call it.
     /// </summary>
     public void Switched() => awaitsSwitch = false;
-
-    /// <summary>
-    /// Forgets what the observer has received, and moves to the cluster history <paramref name="next"/>, as after a
-    /// restore from a backup. The next source must belong to that history, and will send a snapshot.
-    /// </summary>
-    public void Restart(Lineage next)
-    {
-        Received = 0;
-        lineage = next;
-    }
 
     /// <summary>Receives from the source until the connection fails. It ends only with an exception.</summary>
     /// <exception cref="InstallationException">A snapshot is damaged, or there is no space for it.</exception>

@@ -70,8 +70,7 @@ internal sealed class FeedRequests(FeedSource source, MemberId observer, string 
             case FrameKind.Ping when !body.IsEmpty:
                 WireReader ping = new(body);
                 (echo, Clock) = SourceClock.DecodePing(ref ping, name, source.Now());
-                source.Visits.Keeps(observer, name, ping.Text());
-                Clock = Clock with { ErasedRevision = ping.Remaining == 0 ? 0 : ping.Int64() };
+                Clock = Clock with { ErasedRevision = ping.Int64() };
                 break;
             case FrameKind.Ping:
                 break;

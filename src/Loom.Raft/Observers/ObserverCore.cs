@@ -22,15 +22,13 @@ internal sealed class ObserverCore
     private readonly ReplicaOptions options;
     private readonly ReplicaEffects effects = new();
     private readonly SeededRandom random;
+    private readonly Forwarder forwarder;
+    private readonly Proposer proposer;
     private readonly ReadBarrier reads;
     private readonly List<Pending> none = [];
     private readonly ProgressTimer writes;
     private StallCause lastCause = StallCause.Quorum;
-    private Forwarder forwarder;
-    private Proposer proposer;
     private SourceView view;
-    private int historiesLeft;
-    private bool isBetweenHistories;
     private ulong clusterId;
     private long lostAt;
     private bool noQuorum;
@@ -44,7 +42,8 @@ internal sealed class ObserverCore
         lostAt = now;
         random = new SeededRandom(options.Seed ^ options.Incarnation);
         Fed = new FedEntries(options, effects);
-        (forwarder, proposer) = NewProposer();
+        forwarder = new Forwarder(options, Fed, effects.Forward, random.Next());
+        proposer = new Proposer(options, forwarder, effects.Proposals, random.Next());
         reads = new ReadBarrier(options, effects.Reads);
         writes = new(2 * options.ElectionTimeout, 20 * options.ElectionTimeout);
     }
@@ -82,7 +81,8 @@ internal sealed class ObserverCore
     private long CutOffAt => Source.IsNone ? lostAt + options.ElectionTimeout : long.MaxValue;
 
     private RaftErrorCode Refusal =>
-        effects.Failure is not null ? RaftErrorCode.Failed
+        effects.Failure is RaftException { Code: RaftErrorCode.NewHistory } ? RaftErrorCode.NewHistory
+        : effects.Failure is not null ? RaftErrorCode.Failed
         : isStopped ? RaftErrorCode.Stopped
         : noQuorum ? RaftErrorCode.NoQuorum
         : 0;
@@ -200,9 +200,6 @@ internal sealed class ObserverCore
             case SourceChanged e:
                 OnSource(now, e.Source);
                 break;
-            case HistoryLeft:
-                LeaveHistory();
-                break;
             case FeedBatch e:
                 OnBatch(now, e);
                 break;
@@ -222,7 +219,6 @@ internal sealed class ObserverCore
             case SnapshotInstalled e:
                 InstallWork work = Fed.Installed(e.Opened);
                 clusterId = work.Manifest.ClusterId;
-                EnterHistory();
                 proposer.OnJump(e.Opened.Index, e.Opened.Term, work.Inquiry, e.Responses);
                 reads.OnApplied(e.Opened.Index);
                 effects.StatusChanged = true;
@@ -239,40 +235,8 @@ internal sealed class ObserverCore
 
     private RaftErrorCode RefusalOf(ProposalRequest request) =>
         Refusal != 0 ? Refusal
-        : request.History < historiesLeft ? RaftErrorCode.NewHistory
         : view.Applied - Fed.State.Index > options.MaxForwardLag ? RaftErrorCode.Overloaded
         : 0;
-
-    private (Forwarder, Proposer) NewProposer()
-    {
-        Forwarder made = new(options, Fed, effects.Forward, random.Next());
-        return (made, new Proposer(options, made, effects.Proposals, random.Next()));
-    }
-
-    /// <summary>
-    /// Fails all pending calls and starts over with a new session, because the cluster has moved to another history, as
-    /// after a restore from a backup (rule H3). The old session may exist in the new history too, so none of its writes
-    /// is retried. New calls are refused until the next state is in force, because its indexes may be lower.
-    /// </summary>
-    private void LeaveHistory()
-    {
-        reads.FailAll(RaftErrorCode.NewHistory);
-        proposer.ConcludeAll(RaftErrorCode.NewHistory);
-        (forwarder, proposer) = NewProposer();
-
-        view = default;
-        isBetweenHistories = noQuorum = effects.StatusChanged = true;
-    }
-
-    private void EnterHistory()
-    {
-        if (isBetweenHistories)
-        {
-            isBetweenHistories = false;
-            noQuorum = false;
-            historiesLeft++;
-        }
-    }
 
     private void OnSource(long now, MemberId source)
     {
@@ -282,7 +246,7 @@ internal sealed class ObserverCore
         effects.StatusChanged = true;
         if (!source.IsNone)
         {
-            noQuorum = isBetweenHistories;
+            noQuorum = false;
             forwarder.Connected(source);
             reads.OnLeaderChanged(now);
         }
@@ -404,7 +368,7 @@ internal sealed class ObserverCore
             effects.NextWake = long.MaxValue;
             effects.Forward.Clear();
             effects.Apply.Clear();
-            End(RaftErrorCode.Failed);
+            End(Refusal);
         }
     }
 

@@ -12,6 +12,10 @@ namespace Loom.Raft.Observers;
 /// </summary>
 internal sealed class ObserverVisits(Func<long> now, ILogger log)
 {
+    /// <summary>What an operator does with an observer that has entries which its cluster has lost.</summary>
+    public const string Advice =
+        "The observer may have their only copy, and deletes it when it stops. Save it with loom backup save FILE --endpoints OBSERVER (ILoomMaintenance.OpenBackupAsync) if you need those writes, and then restart the observer";
+
     // How long a visit is remembered, in nanoseconds. A refused observer dials again within a second, unless other
     // addresses delay it.
     private const long Memory = 15_000_000_000;
@@ -27,7 +31,7 @@ internal sealed class ObserverVisits(Func<long> now, ILogger log)
     public ulong RefusedCluster => last is { } known && now() - known.At < Memory ? known.Cluster : 0;
 
     /// <inheritdoc cref="RaftNodeStatus.NewerObservers"/>
-    public NewerObserver[] Newer => [.. newer.Where(IsRecent).Select(visit => visit.Observer)];
+    public string[] Newer => [.. newer.Where(IsRecent).Select(visit => visit.Name)];
 
     public void Refused(ulong cluster)
     {
@@ -42,38 +46,25 @@ internal sealed class ObserverVisits(Func<long> now, ILogger log)
         }
     }
 
-    /// <summary>
-    /// Records the backup file that an observer's ping names, in which it keeps entries that this cluster has lost. An
-    /// empty name means that it has no such file, or no longer has it.
-    /// </summary>
-    public void Keeps(MemberId id, string name, string file) => Note(id, file.Length > 0 ? new(name, file) : null);
-
-    public void IsNewer(MemberId id, string name, in HistoryPosition observer, ulong own)
+    /// <summary>Records an observer that has entries which this cluster has lost, up to this index (rule H3).</summary>
+    public void IsNewer(MemberId id, string name, long index)
     {
-        Note(id, new(name, ""));
+        IEnumerable<Visit> others = newer.Where(visit => visit.Id != id && IsRecent(visit));
+        newer = [.. others.Append(new Visit(id, name, now())).Take(MostNewer)];
         if (newerLine.TryTake(now()))
         {
             log.LogWarning(
                 RaftEvents.ObserverIsNewer,
-                "{Reason}. An observer has entries up to {Index} that this cluster lacks. Unless the archive covers that time, it keeps them in a backup, which its log names",
-                HistoryEnd.Why(observer.Cluster, own),
-                observer.Index
+                "The observer {Name} has entries up to {Index} that this cluster has lost, so it is not fed. " + Advice,
+                name,
+                index
             );
         }
     }
 
     private bool IsRecent(Visit visit) => now() - visit.At < Memory;
 
-    private void Note(MemberId id, NewerObserver? observer)
-    {
-        if (observer is not null || newer.Length > 0)
-        {
-            Visit[] own = observer is null ? [] : [new(id, observer, now())];
-            newer = [.. newer.Where(visit => visit.Id != id && IsRecent(visit)).Concat(own).Take(MostNewer)];
-        }
-    }
-
     private sealed record Refusal(ulong Cluster, long At);
 
-    private sealed record Visit(MemberId Id, NewerObserver Observer, long At);
+    private sealed record Visit(MemberId Id, string Name, long At);
 }

@@ -12,7 +12,7 @@ namespace Loom.Raft.Observers;
 /// <code>
 ///  Ping  clock i64 │ date ahead, ticks i64 │ faster, ppm i64 │ its error, ppm i64; -1: not measured │
 ///        pause, ns i64 │ its age, ns i64
-///        then, added by the connection: the backup that the observer has kept, text (rule H3) │ erased revision i64
+///        then, added by the connection: erased revision i64
 /// </code>
 /// </summary>
 internal sealed class SourceClock(AgreedDate date, Func<long> now, ILogger log)

@@ -41,17 +41,17 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
     /// Asks the source for the entries after an index, and waits until the source has confirmed that it is up to date.
     /// </summary>
     /// <param name="request">What the observer already has.</param>
-    /// <returns>Null if the source now feeds this observer. Otherwise the source's history has replaced the observer's,
-    /// the result is the lineage of that history, and the source sends nothing more.</returns>
-    public Lineage? Subscribe(Subscription request)
+    /// <returns>True if the source now feeds this observer. False if the source's history has replaced the observer's,
+    /// and has all of the observer's writes. The source then sends nothing more.</returns>
+    /// <exception cref="WireException">The source refuses this observer.</exception>
+    public bool Subscribe(Subscription request)
     {
         FeedCodec.Encode(connection.Begin(), request);
         connection.Send(FrameKind.Subscribe);
         (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(Frame.MaxBody);
         if (kind == FrameKind.NewHistory)
         {
-            WireReader reader = new(body.Span);
-            return Lineage.Decode(ref reader);
+            return false;
         }
 
         if (kind != FrameKind.Feed)
@@ -64,7 +64,7 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
         }
 
         FirstHeartbeat = FeedCodec.DecodeBatch(body.Span);
-        return null;
+        return true;
     }
 
     /// <summary>
@@ -128,7 +128,6 @@ internal sealed class SourceConnection(BulkConnection connection, ChannelSetting
                     pingAt = clock.Now + PingInterval;
                     WireWriter ping = connection.Begin();
                     clock.EncodePing(ping);
-                    ping.Text(own.KeptCopy() ?? "");
                     ping.Int64(own.ErasedRevision());
                     connection.Send(FrameKind.Ping);
                     SendReport(report());

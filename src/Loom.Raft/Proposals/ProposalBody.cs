@@ -18,12 +18,5 @@ internal readonly struct ProposalBody
     /// </summary>
     public byte[] Bytes { get; }
 
-    /// <summary>
-    /// How often this observer had replaced its state because the cluster was restored or had lost entries, when the
-    /// write was made. If that happens again, the write is refused (rule H3). It is null if the write may be applied
-    /// all the same.
-    /// </summary>
-    public int? History { get; init; }
-
     public ReadOnlyMemory<byte> Payload => Envelope.Payload(Bytes);
 }

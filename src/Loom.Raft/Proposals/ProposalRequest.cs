@@ -46,12 +46,6 @@ internal sealed class ProposalRequest(
     /// </summary>
     public ClientProposal? Client { get; init; }
 
-    /// <summary>
-    /// How often this observer had replaced its state, as after a restore, when the write was made
-    /// (<see cref="ProposalBody.History"/>). It is null once the entry's header has been written.
-    /// </summary>
-    public int? History => unsealed.History;
-
     /// <summary>The time at which the caller asked, in ns. Only reports use it.</summary>
     public long Began { get; init; }
 
@@ -78,9 +72,9 @@ internal sealed class ProposalRequest(
     /// loop has taken the request.
     /// </summary>
     /// <returns>The position of the write in the request, from 1 on, or 0 if the write cannot join.</returns>
-    public int Join(ReadOnlySpan<byte> write, bool reserved, int? history, object? writer, long began)
+    public int Join(ReadOnlySpan<byte> write, bool reserved, object? writer, long began)
     {
-        if (!MayShare || reserved != IsReserved || history != History)
+        if (!MayShare || reserved != IsReserved)
         {
             return 0;
         }
@@ -102,7 +96,7 @@ internal sealed class ProposalRequest(
     {
         if (Shared is not null)
         {
-            unsealed = Shared.Close() with { History = History };
+            unsealed = Shared.Close();
             Payload = unsealed.Payload;
         }
     }
@@ -113,7 +107,7 @@ internal sealed class ProposalRequest(
     /// </summary>
     internal void Withdraw(int part)
     {
-        unsealed = new(Payload.Span) { History = History };
+        unsealed = new(Payload.Span);
         EntryParts.Withdraw(unsealed.Bytes.AsSpan(Envelope.HeaderBytes), part);
         Payload = unsealed.Payload;
     }

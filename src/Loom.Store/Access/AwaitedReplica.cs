@@ -25,6 +25,7 @@ internal sealed class AwaitedReplica
     private readonly Callers requests = new(new(MaxWaitingCalls), new(0));
     private readonly Callers services = new(new(MaxWaitingCalls), new(MaxBlockedServices));
     private readonly AsyncLocal<StoreReplica?> underCheck = new();
+    private readonly StoreHistory history = new();
     private volatile StoreReplica? replica;
     private volatile Opening? opening;
     private PasswordHashes? passwords;
@@ -56,8 +57,8 @@ internal sealed class AwaitedReplica
     /// </summary>
     public object Identity => (object?)opening ?? Replica;
 
-    /// <summary>The current history of the replica, or the one with which it will open.</summary>
-    public StoreHistory History => Visible?.Machine.History ?? opening?.History ?? StoreHistory.Endless;
+    /// <summary>The history of the replica, or the one with which it will open.</summary>
+    public StoreHistory History => Visible?.Machine.History ?? history;
 
     /// <summary>The revision of the replica before the first waiting call went on.</summary>
     public long FirstRevision { get; private set; }
@@ -67,7 +68,7 @@ internal sealed class AwaitedReplica
 
     /// <summary>Lets calls wait from now on. The replica must then be opened with <see cref="History"/>.</summary>
     public void Begin(OpenProgress progress, TimeSpan requestTimeout) =>
-        opening = new Opening(progress, (int)Math.Min(requestTimeout.TotalMilliseconds, int.MaxValue), new());
+        opening = new Opening(progress, (int)Math.Min(requestTimeout.TotalMilliseconds, int.MaxValue));
 
     /// <summary>
     /// Opens the store for the rest of the calling async method alone, which checks the application's maps. Other calls
@@ -180,13 +181,11 @@ internal sealed class AwaitedReplica
         throw HostWork.IsCurrent ? new OperationCanceledException(stopped.Message, stopped) : stopped;
     }
 
-    private sealed class Opening(OpenProgress progress, int timeoutMilliseconds, StoreHistory history)
+    private sealed class Opening(OpenProgress progress, int timeoutMilliseconds)
     {
         public OpenProgress Progress => progress;
 
         public int TimeoutMilliseconds => timeoutMilliseconds;
-
-        public StoreHistory History => history;
     }
 
     private sealed record Callers(Limit Calls, Limit Threads);

@@ -42,8 +42,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     private readonly CommandsAhead ahead = new();
     private AppliedState applied;
     private Func<bool>? hasState;
-    private volatile StoreHistory history = new();
-    private volatile string? historyEndsFor;
     private Catalog signalled = Catalog.Empty;
     private int installing;
     private int closed;
@@ -77,13 +75,14 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     public StateGeneration Current => Volatile.Read(ref applied).Generation;
 
     /// <summary>
-    /// The state for readers. It is <see cref="Current"/>, but throws if that state is known to be wrong (rule S5) or
-    /// has not arrived yet (rule S4).
+    /// The state for readers. It is <see cref="Current"/>, but throws if that state is known to be wrong (rule S5),
+    /// has not arrived yet (rule S4), or belongs to a cluster that was replaced (rule H2).
     /// </summary>
     public StateGeneration Serving =>
         Current switch
         {
             { IsCondemned: true } => throw NodeErrors.Condemned(),
+            _ when History.HasEnded => throw History.Refusal(),
             StateGeneration state => IsAwaitedIn(state)
                 ? throw Refusals.ToException(LoomErrorCode.NotInitialized)
                 : state,
@@ -117,15 +116,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     public RevisionWaiters Waiters { get; } = new();
 
-    /// <summary>
-    /// Identifies the sequence of revisions that this replica follows. A cluster that is restored from a backup has
-    /// another such sequence. The old one is ended before a reader can see a state of the new one.
-    /// </summary>
-    public StoreHistory History
-    {
-        get => history;
-        init => history = value;
-    }
+    /// <summary>Signals that this observer has ended, because a restored cluster has replaced its own.</summary>
+    public StoreHistory History { get; init; } = new();
 
     /// <summary>Wraps the rebuild of <see cref="Open"/>, to report its progress or to cancel it.</summary>
     public Func<IRecordRebuild, IRecordRebuild> FollowLoad { get; set; } = static rebuild => rebuild;
@@ -140,6 +132,16 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     /// <summary>How many commands this process has applied. It also grows within a batch, and any thread may read it.</summary>
     public long AppliedCommands
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>
+    /// The index of the last entry that may have changed keys, users or roles. Later entries, such as renewals of leases,
+    /// hold nothing that an observer must keep after a restore (rule H3). Any thread may read it.
+    /// </summary>
+    public long LastWriteIndex
     {
         get => Volatile.Read(ref field);
         private set => Volatile.Write(ref field, value);
@@ -173,10 +175,14 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     public bool ObservesMembers => Audit is not null;
 
     /// <summary>
-    /// Notes that the next snapshot to be installed does not continue this replica's revisions, for example because the
-    /// cluster was restored from a backup (rule H3). <paramref name="why"/> describes that cause.
+    /// Ends all reads and watches for good, because a restored cluster has replaced that of this observer (rule H2).
     /// </summary>
-    public void EndHistoryAtSwitch(string why) => historyEndsFor = why;
+    public void EndHistory(string why)
+    {
+        History.End(why);
+        Watches.EndAll(History.WatchEnd);
+        Waiters.Release(long.MaxValue);
+    }
 
     /// <summary>Blocks until the applier has published the batch that it is applying, if there is one.</summary>
     public void AwaitBatch() => writer.Enter().Dispose();
@@ -327,7 +333,13 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
 
     private ApplyResult Apply(in CommittedEntry entry, Command? command)
     {
+        long revisionBefore = applied.Revision;
         ApplyResult result = applied.Apply(entry, command);
+        if (applied.Revision != revisionBefore || command is AuthCommand)
+        {
+            LastWriteIndex = entry.Index;
+        }
+
         Watches.Recent.Stage(applied.Batch.SetsImport ? [] : applied.Batch.Span);
         Audit?.Add(entry, command, applied.Batch);
         if (!applied.Batch.Leases.IsEmpty)
@@ -483,15 +495,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         using (writer.Enter())
         {
             Trimming.EndCaptures(StateReplaced);
-            if (historyEndsFor is { } why)
-            {
-                EnterNextHistory(new AppliedState(next), why);
-            }
-            else
-            {
-                Hold(new AppliedState(next));
-            }
-
+            Hold(new AppliedState(next));
+            LastWriteIndex = installation.At.Index;
             Audit?.Jump(installation.At.Index, GapReason.Snapshot);
         }
 
@@ -553,21 +558,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
 
         old.Records.Dispose();
-    }
-
-    private void EnterNextHistory(AppliedState next, string why)
-    {
-        StoreHistory old = history;
-        old.End(why);
-        Tokens.Clear();
-        Watches.EndAll(() => old.WatchEnd(next.Generation.CompactRevision));
-        Hold(next);
-
-        // End the watches again, because one that started between the two steps may have a revision of the old state.
-        Watches.EndAll(() => old.WatchEnd(next.Generation.CompactRevision));
-        Waiters.Release(long.MaxValue);
-        history = new StoreHistory(old.Number + 1);
-        historyEndsFor = null;
     }
 
     /// <summary>

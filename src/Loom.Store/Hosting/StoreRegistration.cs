@@ -94,6 +94,10 @@ internal static class StoreRegistration
                 provider.GetService<IHostApplicationLifetime>()
             );
         });
+        services.AddSingleton<IHostedService>(provider => new RestartAfterRestore(
+            StartOf(provider, name).Store,
+            provider
+        ));
     }
 
     private static void AddHealthChecks(IServiceCollection services, string? name)

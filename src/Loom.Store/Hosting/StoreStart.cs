@@ -32,6 +32,11 @@ internal sealed class StoreStart : IStoreOpening, IAsyncDisposable
     /// <summary>The status of the store, or null while the store is not open.</summary>
     public LoomStatus? Status => Store.IsOpen ? Store.Status : null;
 
+    // An observer whose store has ended knows that the new cluster has all of its writes.
+    public bool MayHoldLastCopy =>
+        Status?.Raft is { IsObserver: true, AppliedIndex: > 0, Source.IsNone: true, Failure: null }
+        && !Replica.History.HasEnded;
+
     public bool TryDefer(Func<CancellationToken, Task> check)
     {
         lock (gate)

@@ -87,8 +87,8 @@ internal sealed record RootReport
     /// <summary>The clocks of the observers that this member feeds, for those that are furthest off.</summary>
     public IReadOnlyList<ObserverClockReport> ObserverClocks { get; set; } = [];
 
-    /// <summary>The observers of this member that had writes which the cluster has lost.</summary>
-    public IReadOnlyList<NewerObserver> NewerObservers { get; set; } = [];
+    /// <summary>The names of the observers that have asked this member, and have writes which the cluster has lost.</summary>
+    public IReadOnlyList<string> NewerObservers { get; set; } = [];
 
     /// <summary>The certificates of the peer port.</summary>
     public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];

@@ -81,7 +81,7 @@ internal static class NodeErrors
         bool isUnknown = isWrite && cause.Outcome == WriteOutcome.Unknown;
         string outcome = isWrite ? $" Outcome of this write: {(isUnknown ? "unknown" : "not applied")}." : "";
         string text =
-            $"{char.ToUpperInvariant(problem[0])}{problem[1..].TrimEnd('.')}.{outcome} Local reads work. The observer goes on by itself when its cluster returns or is restored. {ObserverMayHoldMost}";
+            $"{char.ToUpperInvariant(problem[0])}{problem[1..].TrimEnd('.')}.{outcome} Local reads work. The observer goes on by itself when its cluster returns. {ObserverMayHoldMost}";
         return isUnknown
             ? new OutcomeUnknownException(LoomErrorCode.NoQuorum, text, cause)
             : new LoomException(LoomErrorCode.NoQuorum, text, WriteOutcome.NotApplied, cause);

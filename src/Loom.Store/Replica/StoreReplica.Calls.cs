@@ -466,7 +466,6 @@ internal sealed partial class StoreReplica
         CancellationToken cancellationToken
     )
     {
-        int history = ((command as TransactionCommand)?.Transaction.History ?? Machine.History).Number;
         await features.RequireAsync(command, cancellationToken).ConfigureAwait(false);
 
         bool isLarge = command.LargeTries > 0 || write?.IsLarge == true;
@@ -482,7 +481,7 @@ internal sealed partial class StoreReplica
             using IDisposable? room = SpaceCost.Of(command) is > PayloadBytes.SmallBytes and long cost
                 ? await payloadBytes.EnterAsync(command.Caller?.User, cost, cancellationToken).ConfigureAwait(false)
                 : null;
-            response = await Send(command, write, history, isLarge, out bytes, cancellationToken).ConfigureAwait(false);
+            response = await Send(command, write, isLarge, out bytes, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftException exception)
         {
@@ -533,7 +532,6 @@ internal sealed partial class StoreReplica
     private ValueTask<ProposalResult> Send(
         Command command,
         ClientWrite? write,
-        int history,
         bool isLarge,
         out int bytes,
         CancellationToken cancellationToken
@@ -565,10 +563,10 @@ internal sealed partial class StoreReplica
         bool isGroup = command is TransactionCommand { Transaction.IsGroup: true };
         if (write is null && !isGroup && !isLarge && CommandWriter.MayShare(payload))
         {
-            return node.ShareAsync(payload, isReserved, history, cancellationToken);
+            return node.ShareAsync(payload, isReserved, cancellationToken);
         }
 
-        ProposalBody body = new(payload) { History = history };
+        ProposalBody body = new(payload);
         if (write is not null)
         {
             return write.ProposeAsync(node, body, isReserved);
@@ -580,7 +578,6 @@ internal sealed partial class StoreReplica
     /// <summary>Waits until this replica has published a revision, but no longer than the request timeout.</summary>
     private async ValueTask WaitForRevisionAsync(long revision, CancellationToken cancellationToken)
     {
-        StoreHistory history = Machine.History;
         RevisionWait wait = Machine.Waiters.Wait(revision) ?? throw NodeErrors.TooManyWaiters(RevisionWaiters.Limit);
         try
         {
@@ -590,7 +587,7 @@ internal sealed partial class StoreReplica
                 await wait.Task.WaitAsync(Options.RequestTimeout, cancellationToken).ConfigureAwait(false);
             }
 
-            history.ThrowIfEnded();
+            Machine.History.ThrowIfEnded();
         }
         catch (TimeoutException)
         {

@@ -145,11 +145,6 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     public Func<ArchiveStatus>? ReadArchive { private get; set; }
 
-    /// <summary>
-    /// Returns a warning that names the backup in which an observer has kept its old state, or null if there is none.
-    /// </summary>
-    public Func<string?> KeptCopy { get; init; } = static () => null;
-
     /// <inheritdoc cref="IRaftNode.Lineage"/>
     public Raft.Model.Lineage? Lineage => node.Lineage;
 
@@ -319,10 +314,6 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             own = [.. own, NodeErrors.NoMemory(HistoryRoom.MemoryBytes).Text];
         }
 
-        if (KeptCopy() is { } kept)
-        {
-            own = [.. own, kept];
-        }
         if (Machine.Current.Import is not null)
         {
             // Backups fail during an import too, so their problem is not reported separately.

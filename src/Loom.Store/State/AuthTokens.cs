@@ -55,20 +55,6 @@ internal sealed class AuthTokens
     }
 
     /// <summary>
-    /// Forgets all tokens and the cluster time, because the state now belongs to another history whose time may be
-    /// earlier.
-    /// </summary>
-    public void Clear()
-    {
-        lock (gate)
-        {
-            byDigest.Clear();
-            byUse.Clear();
-            Volatile.Write(ref reached, 0);
-        }
-    }
-
-    /// <summary>
     /// Adds a token that the log names as issued or used, and restarts its TTL. The applier calls it.
     /// </summary>
     /// <param name="digest">The token's digest.</param>

@@ -11,13 +11,6 @@ internal static class WatchEnds
             new Revision(compacted)
         );
 
-    public static LoomException NewEpoch(long epoch, long compacted) =>
-        new WatchCompactedException(
-            LoomErrorCode.NewEpoch,
-            $"the state was taken up again from a backup (epoch {epoch}): revisions of before are not of this history. Read the keys again, and watch from the revision after that of the response.",
-            new Revision(compacted)
-        );
-
     public static LoomException Lost() =>
         new(
             LoomErrorCode.WatchLost,

@@ -103,7 +103,6 @@ internal sealed class WatchHub
         List<Watcher> told = [];
         lock (gate)
         {
-            bool isOther = next.Epoch != state.Epoch;
             bool wereParked = state.IsAwaited;
             long behind = dispatched + 1;
             state = next;
@@ -116,11 +115,7 @@ internal sealed class WatchHub
                 told.AddRange(all);
             }
 
-            if (isOther)
-            {
-                EndEach(() => WatchEnds.NewEpoch(next.Epoch, next.CompactRevision));
-            }
-            else if (next.Import is not null)
+            if (next.Import is not null)
             {
                 EndEach(NodeErrors.Importing);
             }

@@ -414,12 +414,10 @@ internal sealed class LoomLockTests
         await NothingIsLeftAsync(store);
     }
 
-    /// <summary>An observer refuses calls just after its history has ended, and the restore has brought the lease back (H3).</summary>
-    [TestCase(RaftErrorCode.NoQuorum)]
-    [TestCase(RaftErrorCode.NewHistory)]
+    [Test]
     [Category(Tier.Slow)]
     [Needs(Need.OwnStore)]
-    public async Task A_lock_that_could_not_be_released_is_free_as_soon_as_the_cluster_responds(RaftErrorCode refusal)
+    public async Task A_lock_that_could_not_be_released_is_free_as_soon_as_the_cluster_responds()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
@@ -427,7 +425,7 @@ internal sealed class LoomLockTests
         node.Fault = _ =>
         {
             refused++;
-            return new RaftException(refusal, "not now");
+            return new RaftException(RaftErrorCode.NoQuorum, "not now");
         };
 
         await hold.DisposeAsync();

@@ -176,26 +176,16 @@ internal sealed class NamedUpdateTests
 
     [Test]
     [Needs(Need.OwnStore)]
-    public async Task After_a_restore_it_goes_on_from_the_restored_position([Values("add", null)] string? name)
+    public async Task It_stops_when_a_restore_ends_the_store([Values("add", null)] string? name)
     {
-        await using LoomStore inner = ImmediateNode.OpenStore(out _);
-        RestoredStore store = new(inner);
+        await using LoomStore store = ImmediateNode.OpenStore(out _);
         LoomMap<int, int> numbers = await NumbersAsync(store, Count);
-        int reports = 0;
-        Reports restore = new(_ => Outside(() => reports++ == 0 ? RestoreAsync() : Task.CompletedTask));
+        Reports restore = new(_ => store.Replica.Machine.EndHistory("The cluster was restored"));
 
-        Task update = numbers.UpdateInStepsAsync(old => old + 1, name, restore);
-        await update.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-        Assert.That(update.Exception?.InnerException, name is null ? ErrorCode.Is(LoomErrorCode.NewEpoch) : Is.Null);
-        Assert.That(await ValuesAsync(numbers), Is.EqualTo(Enumerable.Range(name is null ? 0 : 1, Count)));
-
-        async Task RestoreAsync()
-        {
-            await inner.DeleteAsync(Key);
-            await NumbersAsync(inner, Count);
-            store.EndHistory();
-        }
+        await Assert.ThatAsync(
+            () => numbers.UpdateInStepsAsync(old => old + 1, name, restore),
+            ErrorCode.IsThrown(LoomErrorCode.NewEpoch)
+        );
     }
 
     [Test]
@@ -224,18 +214,4 @@ internal sealed class NamedUpdateTests
 
     private static async Task<UpdateState> StateAsync(ILoomStore store) =>
         UpdateState.Read((await store.GetAsync<byte[]>(Key))!)!;
-
-    /// <summary>A store whose history a test can end, as an observer's does when it follows a restored cluster.</summary>
-    private sealed class RestoredStore(ILoomReplica inner) : ForwardingStore(inner), ILoomStore
-    {
-        private Loom.Core.Model.StoreHistory history = new();
-
-        Loom.Core.Model.StoreHistory ILoomStore.History => history;
-
-        public void EndHistory()
-        {
-            history.End("The cluster was restored");
-            history = new(1);
-        }
-    }
 }

@@ -59,6 +59,5 @@ public sealed class InboxTests
         return request;
     }
 
-    private static ProposalRequest? Join(Inbox inbox, int bytes) =>
-        inbox.TryJoin(new byte[bytes], false, null, "", 0, out _);
+    private static ProposalRequest? Join(Inbox inbox, int bytes) => inbox.TryJoin(new byte[bytes], false, "", 0, out _);
 }

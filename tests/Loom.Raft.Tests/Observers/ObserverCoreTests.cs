@@ -88,30 +88,26 @@ internal sealed class ObserverCoreTests
     }
 
     [Test]
-    public void NoWriteOfTheOldHistoryIsSentInTheNextOne()
+    public void AnObserverThatHasEndedSendsNoWrite()
     {
         Pair pair = Pair.WithSession();
         pair.Write(7);
         pair.Sent.Clear();
 
-        pair.Step(new SourceChanged(MemberId.None), new HistoryLeft(), new SourceChanged(Second));
+        HostFailed replaced = new(new RaftException(RaftErrorCode.NewHistory, "The cluster was restored."));
+        pair.Step(new SourceChanged(MemberId.None), replaced, new SourceChanged(Second));
         pair.Write(8);
-        _ = pair.Commit(term: 1);
-        pair.Step(pair.Snapshot(), pair.Commit(term: 2));
-        ProposalBody late = new(TallyMachine.Payload(9).AsSpan()) { History = 0 };
-        pair.Step(new ProposalRequested(new(late, long.MaxValue, isReserved: false, null)));
+        pair.Step(pair.Commit(term: 2));
 
-        Assert.That(pair.Sent, Is.Empty, "although the next state has the session");
-        Assert.That(
-            pair.Completed.Select(one => (one.Error, one.Known)),
-            Is.EqualTo([
-                (RaftErrorCode.NewHistory, WriteOutcome.Unknown),
-                (RaftErrorCode.NoQuorum, WriteOutcome.NotApplied),
-                (RaftErrorCode.NewHistory, WriteOutcome.NotApplied),
-            ])
-        );
-        pair.Write(10);
-        Assert.That(pair.Sent.Single().Kind, Is.EqualTo(EntryKind.OpenSession));
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(pair.Sent, Is.Empty, "although the next cluster may have the session");
+            Assert.That(pair.Completed.Select(one => one.Error), Has.All.EqualTo(RaftErrorCode.NewHistory));
+            Assert.That(
+                pair.Completed.Select(one => one.Known),
+                Is.EqualTo([WriteOutcome.Unknown, WriteOutcome.NotApplied])
+            );
+        }
     }
 
     private sealed class Pair

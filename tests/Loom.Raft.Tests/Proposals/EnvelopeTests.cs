@@ -34,10 +34,9 @@ public sealed class EnvelopeTests
     public void A_shared_entry_gives_its_writes_in_order_and_a_withdrawn_one_as_empty()
     {
         ProposalRequest request = new("a"u8.ToArray(), 0) { MayShare = true };
-        Assert.That(request.Join("bc"u8, false, null, null, 0), Is.EqualTo(1));
-        Assert.That(request.Join("x"u8, reserved: true, null, null, 0), Is.Zero, "it would lose its reserve");
-        Assert.That(request.Join("x"u8, false, history: 2, null, 0), Is.Zero, "it belongs to another history");
-        Assert.That(request.Join("d"u8, false, null, null, 0), Is.EqualTo(2));
+        Assert.That(request.Join("bc"u8, false, null, 0), Is.EqualTo(1));
+        Assert.That(request.Join("x"u8, reserved: true, null, 0), Is.Zero, "it would lose its reserve");
+        Assert.That(request.Join("d"u8, false, null, 0), Is.EqualTo(2));
         request.Close();
         byte[] first = request.Seal(EntryKind.Command, new ProposalId(1, 2), 2);
         request.Withdraw(1);

@@ -64,25 +64,18 @@ internal sealed class LineageTests
     public void A_cluster_continues_only_what_came_before_it()
     {
         Dictionary<string, Lineage> clusters = new() { ["first"] = First };
-        clusters["restored"] = Restore(First, 0xb, startedAt: 20);
-        clusters["again"] = Restore(First, 0xc, startedAt: 30);
-        clusters["twice"] = Restore(clusters["again"], 0xd, startedAt: 25);
-        clusters["copy"] = Restore(First, 0xe, startedAt: 40, isCopy: true);
-        clusters["empty"] = Lead(Lineage.Empty with { Cluster = 0xf }, term: 1, process: 99, entries: 1, startedAt: 50);
+        clusters["restored"] = Restore(First, 0xb);
+        clusters["again"] = Restore(First, 0xc);
+        clusters["twice"] = Restore(clusters["again"], 0xd);
+        clusters["copy"] = Restore(First, 0xe, isCopy: true);
+        clusters["empty"] = Lead(Lineage.Empty with { Cluster = 0xf }, term: 1, process: 99, entries: 1);
 
         Assert.That(
             from next in clusters
             from old in clusters
             where next.Value.Ancestry.Continues(old.Value.Ancestry)
             select $"{old.Key} > {next.Key}",
-            Is.EquivalentTo([
-                "first > restored",
-                "first > again",
-                "first > twice",
-                "restored > again",
-                "restored > twice",
-                "again > twice",
-            ])
+            Is.EquivalentTo(["first > restored", "first > again", "first > twice", "again > twice"])
         );
         Assert.That(clusters["twice"].HadToken(0xa), "an observer keeps its token over two restores");
         Assert.That(clusters["copy"].HadToken(0xa), Is.False);
@@ -93,7 +86,7 @@ internal sealed class LineageTests
     [Test]
     public void Lineage_and_position_come_back_from_their_bytes()
     {
-        Lineage written = Restore(First, 0xb, startedAt: 20);
+        Lineage written = Restore(First, 0xb);
         _ = AppliedSection.Decode(Section(written), new SessionTable(), out Lineage read);
 
         Assert.That(read with { Terms = written.Terms, Earlier = written.Earlier }, Is.EqualTo(written));
@@ -108,23 +101,16 @@ internal sealed class LineageTests
 
     private static byte[] Section(Lineage lineage) => AppliedSection.Encode(0, 0, new SessionTable(), lineage);
 
-    private static Lineage Restore(Lineage from, ulong id, long startedAt, bool isCopy = false) =>
-        Lead(from.Restored(from.Cluster, isCopy) with { Cluster = id }, from.Position.Term + 1, id, 10, startedAt);
+    private static Lineage Restore(Lineage from, ulong id, bool isCopy = false) =>
+        Lead(from.Restored(from.Cluster, isCopy) with { Cluster = id }, from.Position.Term + 1, id, 10);
 
     /// <summary>The hash of a cluster's token is its id here.</summary>
-    private static Lineage Lead(Lineage before, long term, ulong process, int entries, long startedAt = 10) =>
-        before.After(Term(before.Index + 1, term, process, entries, startedAt, before.Cluster));
+    private static Lineage Lead(Lineage before, long term, ulong process, int entries) =>
+        before.After(Term(before.Index + 1, term, process, entries, before.Cluster));
 
-    private static Entry[] Term(
-        long first,
-        long term,
-        ulong process,
-        int entries,
-        long startedAt = 10,
-        ulong token = 0
-    ) =>
+    private static Entry[] Term(long first, long term, ulong process, int entries, ulong token = 0) =>
         [
-            new(first, term, EntryKind.NoOp, 0, new LeaderNote(process, startedAt, LeaderNote.ProofOf(token)).Encode()),
+            new(first, term, EntryKind.NoOp, 0, new LeaderNote(process, LeaderNote.ProofOf(token)).Encode()),
             .. Enumerable.Range(1, entries - 1).Select(i => new Entry(first + i, term, EntryKind.Command, 0, default)),
         ];
 }

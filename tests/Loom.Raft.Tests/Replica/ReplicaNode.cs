@@ -136,7 +136,7 @@ internal sealed class ReplicaNode
         ProposalRequest request = new(TallyMachine.Payload(first), deadline, caller: first) { MayShare = true };
         for (long number = first + 1; number < first + count; number++)
         {
-            Assert.That(request.Join(TallyMachine.Payload(number), false, null, number, 0), Is.EqualTo(number - first));
+            Assert.That(request.Join(TallyMachine.Payload(number), false, number, 0), Is.EqualTo(number - first));
         }
 
         Handle(new ProposalRequested(request));

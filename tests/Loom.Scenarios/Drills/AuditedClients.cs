@@ -6,15 +6,15 @@ using NUnit.Framework;
 namespace Loom.Scenarios.Drills;
 
 /// <summary>
-/// Two clients that write new keys and mirror all keys through a watch: one calls the members, one the observer. Neither is
-/// ever restarted. A mirror begins anew only after an error, so a silent gap shows at the end.
+/// Two clients that write new keys and mirror all keys through a watch: one calls the members, one the observer. Each is
+/// restarted only when it has ended. A mirror begins anew only after an error, so a silent gap shows at the end.
 /// </summary>
 internal sealed class AuditedClients(string[] members, string observer) : IAsyncDisposable
 {
     private static readonly KeyRange All = KeyRange.Prefix("d/");
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    private readonly LoomClient[] clients = [Connect(members), Connect(observer)];
+    private readonly SupervisedClient[] clients = [new(() => Connect(members)), new(() => Connect(observer))];
     private readonly ConcurrentDictionary<int, long> acknowledged = [];
     private readonly ConcurrentDictionary<string, bool> excusedKeys = [];
     private readonly ConcurrentDictionary<string, long>[] mirrors =
@@ -61,6 +61,12 @@ internal sealed class AuditedClients(string[] members, string observer) : IAsync
         int goal = Volatile.Read(ref begun) + more;
         return Wait.UntilAsync(() => lastWritten.All(number => number >= goal), "both clients write");
     }
+
+    /// <summary>The number of the next key that a client will write.</summary>
+    public int NextKey => Volatile.Read(ref begun) + 1;
+
+    /// <summary>Whether the client of the observer has written this key, or a later one.</summary>
+    public bool HasObserverWritten(int number) => Volatile.Read(ref lastWritten[1]) >= number;
 
     /// <summary>Of the writes so far, only those up to these revisions still have a copy.</summary>
     public void Excuse(long onMembers, long onObserver) =>
@@ -114,7 +120,7 @@ internal sealed class AuditedClients(string[] members, string observer) : IAsync
         await writers;
         for (int i = 0; i < clients.Length; i++)
         {
-            (LoomClient client, ConcurrentDictionary<string, long> mirror) = (clients[i], mirrors[i]);
+            (LoomClient client, ConcurrentDictionary<string, long> mirror) = (clients[i].Current, mirrors[i]);
             _ = await Wait.UntilAsync(
                 async () => Differences(await ReadAsync(client), mirror),
                 keys => keys.Length == 0,
@@ -189,7 +195,7 @@ internal sealed class AuditedClients(string[] members, string observer) : IAsync
     {
         int number = Interlocked.Increment(ref begun);
         Revision written = await clients[client]
-            .PutAsync(Encoding.ASCII.GetBytes(KeyOf(number)), ValueOf(number), LeaseId.None, stopWriting.Token);
+            .Current.PutAsync(Encoding.ASCII.GetBytes(KeyOf(number)), ValueOf(number), LeaseId.None, stopWriting.Token);
         acknowledged[number] = written.Number;
         Volatile.Write(ref lastWritten[client], number);
     }
@@ -197,10 +203,11 @@ internal sealed class AuditedClients(string[] members, string observer) : IAsync
     private async Task MirrorAsync(int client)
     {
         ConcurrentDictionary<string, long> mirror = mirrors[client];
-        RangeResult first = await clients[client].RangeAsync(new RangeQuery(All), stop.Token);
+        LoomClient store = clients[client].Current;
+        RangeResult first = await store.RangeAsync(new RangeQuery(All), stop.Token);
         mirror.Clear();
         first.KeyValues.ToList().ForEach(pair => mirror[Text(pair)] = pair.ModRevision.Number);
-        await foreach (WatchBatch batch in clients[client].WatchAsync(All, first.Revision.Next, stop.Token))
+        await foreach (WatchBatch batch in store.WatchAsync(All, first.Revision.Next, stop.Token))
         {
             foreach (WatchEvent change in batch.Events)
             {

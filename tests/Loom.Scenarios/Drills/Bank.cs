@@ -14,14 +14,16 @@ internal sealed class Bank : IAsyncDisposable
     public const int Accounts = 40;
     private const int Opening = 100;
 
-    private readonly LoomClient[] clients;
+    private readonly SupervisedClient[] clients;
     private readonly CancellationTokenSource stop = new();
     private Task running = Task.CompletedTask;
 
-    public Bank(params LoomClient[] clients) => this.clients = clients;
+    public Bank(params Func<LoomClient>[] connect) => clients = [.. connect.Select(one => new SupervisedClient(one))];
 
     /// <summary>When each receipt was acknowledged, by its number, and through which client.</summary>
-    public ConcurrentDictionary<string, (DateTimeOffset Time, ILoomStore Client)> Acknowledged { get; } = [];
+    public ConcurrentDictionary<string, (DateTimeOffset Time, object Client)> Acknowledged { get; } = [];
+
+    public IReadOnlyList<SupervisedClient> Clients => clients;
 
     public ConcurrentQueue<string> Failures { get; } = [];
 
@@ -30,7 +32,7 @@ internal sealed class Bank : IAsyncDisposable
     public async Task StartAsync()
     {
         await Task.WhenAll(
-            Enumerable.Range(0, Accounts).Select(account => BalancesOf(clients[0]).PutAsync(account, Opening))
+            Enumerable.Range(0, Accounts).Select(account => BalancesOf(clients[0].Current).PutAsync(account, Opening))
         );
         running = Task.WhenAll(clients.Select(client => Task.Run(() => RunAsync(client))));
     }
@@ -103,13 +105,13 @@ internal sealed class Bank : IAsyncDisposable
     }
 
     /// <summary>Transfers among the first half of the accounts.</summary>
-    private async Task RunAsync(LoomClient client)
+    private async Task RunAsync(SupervisedClient client)
     {
         for (int turn = 0; !stop.IsCancellationRequested; turn++)
         {
             try
             {
-                string number = await TransferAsync(client, turn % (Accounts / 2), (turn + 3) % (Accounts / 2));
+                string number = await TransferAsync(client.Current, turn % (Accounts / 2), (turn + 3) % (Accounts / 2));
                 Acknowledged[number] = (DateTimeOffset.UtcNow, client);
             }
             catch (LoomException failure)

@@ -159,6 +159,8 @@ internal sealed class Disasters(Site site, int seed)
         string old = victims[0].DataDirectory + ".old";
         await LoseDisksAsync(victims, keepsFirstAs: old);
         await new Operator(site).WorkAsync();
+        await site.UntilObserverHasDialedAsync();
+        await new Operator(site).WorkAsync();
         await site.Clients.UntilWritesAsync(20);
         victims[0].Kill();
         victims[0].DataDirectory = old;
@@ -231,7 +233,7 @@ internal sealed class Disasters(Site site, int seed)
             // After another disaster, the observer may have the only copy of other keys.
             if (!site.Clients.HasLosses && random.Next(2) == 0)
             {
-                site.StartObserver();
+                site.Observer.Restart();
                 site.Clients.ExcuseKey(lost);
                 site.Note("DISASTER: the observer has lost its copy");
             }

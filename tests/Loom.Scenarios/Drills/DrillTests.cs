@@ -40,9 +40,10 @@ public sealed class DrillTests
             await new Operator(site).WorkAsync();
             await site.Clients.AuditWritesAsync(site.Cluster, withObserver: false);
 
-            // No member can know of an observer before it has dialed. A write through it shows that it has.
-            await site.Clients.UntilWritesAsync();
+            // No member can know of an observer before it has dialed. A write through it or a refusal shows that it has.
+            await site.UntilObserverHasDialedAsync();
             await new Operator(site).WorkAsync();
+            await site.Clients.UntilWritesAsync();
             await site.Clients.AuditWritesAsync(site.Cluster, withObserver: true);
             await site.Clients.AuditWatchesAsync();
             Assert.That(probes.Lies, Is.Empty);

@@ -63,9 +63,6 @@ internal sealed partial class Operator(Site site)
     [GeneratedRegex(@"for (\w+), copy (\S+) to its machine, and run there: loom (backup restore .*)")]
     private static partial Regex RestoreOfMember();
 
-    [GeneratedRegex(@"(?<=in its file )\S+(?=\.$)")]
-    private static partial Regex KeptFile();
-
     [GeneratedRegex(@"(?<=loom )backup restore FILE [^.]*")]
     private static partial Regex RestoreOfCopy();
 
@@ -131,10 +128,8 @@ internal sealed partial class Operator(Site site)
                 Endpoints
             ),
             { Code: "clock-offset" } when Names(finding, "Synchronize the clocks of all machines") => SetDateAsync(),
-            { Code: "observer-newer" } when KeptFile().Match(finding.Seen) is { Success: true } file => ReadKeptAsync(
-                finding,
-                file.Value
-            ),
+            { Code: "observer-newer" } when Names(finding, "loom backup save FILE --endpoints OBSERVER") =>
+                SaveObserverAsync(finding),
             { Code: "writes-stalled" } when Names(finding, "Check the disk") => MendAsync(() =>
                 cluster[finding.Members[0]].Disk?.Mend()
             ),
@@ -172,14 +167,16 @@ internal sealed partial class Operator(Site site)
         }
     }
 
-    private async Task ReadKeptAsync(Finding finding, string file)
+    private async Task SaveObserverAsync(Finding finding)
     {
-        if (!File.Exists(file))
+        if (!await site.IsObserverAheadAsync())
         {
-            // The members hear of a deleted file with the observer's next ping.
+            // The members remember an observer for some seconds after its restart.
             return;
         }
 
+        string file = Path.Combine(cluster.Root, $"{Guid.NewGuid():N}.backup");
+        _ = await RequireAsync("backup", "save", file, "--timeout", "60s", "--endpoints", site.ObserverUrl);
         string copy = Path.Combine(cluster.Root, Path.GetFileNameWithoutExtension(file));
         _ = await RequireAsync([
             .. RestoreOfCopy()
@@ -201,7 +198,9 @@ internal sealed partial class Operator(Site site)
         );
         await node.WaitUntilReadyAsync();
         await site.Clients.WriteBackAsync(url);
-        File.Delete(file);
+        site.Note("restarts the observer");
+        site.Observer.Restart();
+        await site.Observer.WaitUntilReadyAsync();
     }
 
     private async Task SetDateAsync()

@@ -53,7 +53,13 @@ public sealed class ProductionDrillTests
                     .. bank.Acknowledged.Where(one => !kept.Contains(one.Key)).Select(one => one.Value.Time),
                 ];
                 Assert.That(missing, Has.All.InRange(complete, lost.AddSeconds(5)));
-                Assert.That(site.KeptByObserver().Length == 0 || lost - complete > TimeSpan.FromSeconds(2));
+                bool hasLostWriteOfObserver = bank.Acknowledged.Any(one =>
+                    one.Value.Client == bank.Clients[1] && !kept.Contains(one.Key)
+                );
+                Assert.That(
+                    !hasLostWriteOfObserver || File.Exists(site.SavedObserver),
+                    "the observer has kept what the archive lacks"
+                );
                 await TestContext.Out.WriteLineAsync(
                     $"measured: the archive was {(lost - complete).TotalSeconds:F2} s behind, and {missing.Length} transfers are lost"
                 );
@@ -280,10 +286,11 @@ public sealed class ProductionDrillTests
         Assert.That(original, Does.Contain($", {restored.Hash}"));
     }
 
-    /// <summary>The clients and the observer follow by themselves, and the new cluster continues the archive.</summary>
+    /// <summary>The supervisors restart the clients and the observer, and the new cluster continues the archive.</summary>
     private static async Task<HashSet<string>> AuditReplacementAsync(ProductionSite site, Bank bank)
     {
         await site.Cluster.WaitUntilReadyAsync();
+        await site.UntilObserverServesAsync();
         await bank.UntilTransfersAsync(10);
         await site.ArchivedAsync();
         await bank.StopAsync();
@@ -329,7 +336,7 @@ public sealed class ProductionDrillTests
         try
         {
             await site.StartAsync();
-            await using Bank bank = new(site.Connect(), site.ConnectToObserver());
+            await using Bank bank = new(site.Connect, site.ConnectToObserver);
             await bank.StartAsync();
             await bank.UntilTransfersAsync(10);
             await site.ArchivedAsync();

@@ -13,7 +13,7 @@ namespace Loom.Scenarios.Drills;
 internal sealed class ProductionSite(S3Server s3, string prefix) : IDisposable
 {
     private readonly string observerEndpoint = $"127.0.0.1:{FreePorts.Take()}";
-    private WatchedProcess observer = new();
+    private SupervisedObserver? observer;
 
     public ProcessCluster Cluster { get; } = new(["east@east", "west@west", "south@south", "spare@east/standby"]);
 
@@ -26,6 +26,9 @@ internal sealed class ProductionSite(S3Server s3, string prefix) : IDisposable
     public string Archive => $"s3://{S3Server.Bucket}/{prefix}?endpoint=http://{s3.Endpoint}";
 
     public string KeyFile => Path.Combine(Cluster.Root, "backup.key");
+
+    /// <summary>The backup of an observer that was ahead of the restored cluster.</summary>
+    public string SavedObserver => Path.Combine(Cluster.Root, "observer.backup");
 
     private string Certificates => Path.Combine(Cluster.Root, "certs");
 
@@ -61,20 +64,23 @@ internal sealed class ProductionSite(S3Server s3, string prefix) : IDisposable
         await LoomAsync(0, "auth", "enable", "--no-password");
         _ = await Spare.TerminateAsync();
         string seeds = string.Join(',', Cluster.Members.Reverse().Select(member => member.PeerUrl));
-        observer = NodeProgram.Serve(
-            Cluster.Root,
-            [
-                "--exit-with-stdin",
-                "--observer",
-                "--seeds",
-                seeds,
-                "--initial-cluster-token",
-                ProcessCluster.Token,
-                "--data-dir",
-                Path.Combine(Cluster.Root, "observer"),
-                .. SecureFlags("observer", observerEndpoint),
-            ]
+        observer = new(() =>
+            NodeProgram.Serve(
+                Cluster.Root,
+                [
+                    "--exit-with-stdin",
+                    "--observer",
+                    "--seeds",
+                    seeds,
+                    "--initial-cluster-token",
+                    ProcessCluster.Token,
+                    "--data-dir",
+                    Path.Combine(Cluster.Root, "observer"),
+                    .. SecureFlags("observer", observerEndpoint),
+                ]
+            )
         );
+        observer.Restart();
         await observer.WaitUntilReadyAsync();
     }
 
@@ -157,11 +163,29 @@ internal sealed class ProductionSite(S3Server s3, string prefix) : IDisposable
             .Split(' ');
     }
 
-    public string[] KeptByObserver() => Directory.GetFiles(Path.Combine(Cluster.Root, "observer"), "loom-kept-*");
+    /// <summary>
+    /// Waits until the observer serves the restored cluster. If it says that it is ahead of that cluster, this operator
+    /// saves its copy and restarts it, as it advises.
+    /// </summary>
+    public Task UntilObserverServesAsync() =>
+        Cluster.UntilAsync(async () =>
+        {
+            string status = await LoomAsync(null, "status", "--endpoints", observerEndpoint);
+            if (status.Contains("may have their only copy", StringComparison.Ordinal))
+            {
+                await LoomAsync(0, "backup", "save", SavedObserver, "--endpoints", observerEndpoint);
+                observer!.Restart();
+            }
+
+            await using LoomClient client = ConnectToObserver();
+            Task barrier = client.ReadBarrierAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(2));
+            await barrier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return barrier.IsCompletedSuccessfully;
+        });
 
     public void Dispose()
     {
-        observer.Dispose();
+        observer?.Dispose();
         Cluster.Dispose();
     }
 }

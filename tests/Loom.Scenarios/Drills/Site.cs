@@ -25,12 +25,13 @@ internal sealed class Site : IAsyncDisposable
                 .ForEach(member => member.Disk = new(Path.Combine(Cluster.Root, member.Name + ".rules")));
         }
 
+        Observer = new(ServeObserver);
         Clients = new([.. Cluster.Members.Select(member => member.ClientUrl)], ObserverUrl);
     }
 
     public ProcessCluster Cluster { get; } = Clusters.NewThree(null);
 
-    public WatchedProcess Observer { get; private set; } = new();
+    public SupervisedObserver Observer { get; }
 
     public string ObserverUrl { get; } = $"http://127.0.0.1:{FreePorts.Take()}";
 
@@ -48,18 +49,30 @@ internal sealed class Site : IAsyncDisposable
 
     public async Task StartAsync()
     {
-        StartObserver();
+        Observer.Restart();
         await Cluster.StartAsync();
         await Observer.WaitUntilReadyAsync();
     }
 
-    /// <summary>An observer that ran before loses its copy.</summary>
-    public void StartObserver()
+    /// <summary>Waits until the members feed the observer, or have refused it because it is ahead of them.</summary>
+    public Task UntilObserverHasDialedAsync()
     {
-        Observer.Dispose();
+        int key = Clients.NextKey;
+        return Wait.UntilAsync(
+            async () => Clients.HasObserverWritten(key) || await IsObserverAheadAsync(),
+            hasDialed => hasDialed
+        );
+    }
+
+    public async Task<bool> IsObserverAheadAsync() =>
+        (await CommandRun.OfAsync("status", "--endpoints", ObserverUrl)) is var run
+        && (run.Output + run.Error).Contains("may have their only copy", StringComparison.Ordinal);
+
+    private WatchedProcess ServeObserver()
+    {
         string seeds = string.Join(',', Cluster.Members.Select(member => member.PeerUrl));
         string home = Directory.CreateDirectory(Path.Combine(Cluster.Root, "observer")).FullName;
-        Observer = NodeProgram.Serve(
+        return NodeProgram.Serve(
             home,
             [
                 "--exit-with-stdin",

@@ -86,6 +86,9 @@ internal sealed class Site(ProcessCluster cluster) : IAsyncDisposable
         return ServingAsync(new LoomClient(options));
     }
 
+    public async Task<ILoomStore> JoinAsync(bool isObserver) =>
+        isObserver ? await ObserveAsync() : await ConnectAsync();
+
     /// <summary>Returns the file.</summary>
     public string Save()
     {

@@ -49,7 +49,7 @@ internal static class GoldenPeerMessages
             Line(Hello(), (writer, hello) => hello.Encode(writer), DecodeHello),
             Line(new Pong(1, 2, 3, 4, 5), Pong.Encode, Pong.Decode),
             Line(
-                new Subscription(1, 2, new(3, 4, 5, 6), new(3, 7, [8])),
+                new Subscription(1, 2, new(3, 4, 5, 6), new(3, 7, 8, 9), new(3, [10])),
                 FeedCodec.Encode,
                 FeedCodec.DecodeSubscription
             ),

@@ -76,10 +76,10 @@ internal sealed class RulesTests
         ("electing", p => p.Everywhere(m => m.LeaderId = 0), "Critical no-leader"),
         ("long without a leader", p => p.Everywhere(m => m.NoQuorum = true), "Critical no-quorum"),
         ("an observer of another cluster", p => p["b"].RefusedClusterId = 7, "Warning observer-stranded b"),
-        ("an observer with lost writes", p => p["b"].Root!.NewerObservers = [new("o", "")], "Warning observer-newer"),
+        ("an observer with lost writes", p => p["b"].Root!.NewerObservers = ["o"], "Warning observer-newer"),
         (
-            "that observer, at its second source",
-            p => (p["b"].Root!.NewerObservers, p["c"].Root!.NewerObservers) = ([new("o", "")], [new("o", "file")]),
+            "that observer, at two members",
+            p => (p["b"].Root!.NewerObservers, p["c"].Root!.NewerObservers) = (["o"], ["o"]),
             "Warning observer-newer"
         ),
         ("failed", p => p["b"].Failure = "the disk broke", "Critical member-failed b"),

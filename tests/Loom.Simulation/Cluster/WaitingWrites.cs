@@ -18,7 +18,7 @@ internal sealed class WaitingWrites(SimCluster cluster, Action<long, Action> aft
             cluster.Swarm.WritesWait > 0
             && payload.Length <= SharedWrites.MaxWriteBytes
             && CommandWriter.MayShare(payload);
-        if (mayShare && open?.Join(payload, reserved: false, history: null, ticket, began: 0) is > 0 and int part)
+        if (mayShare && open?.Join(payload, reserved: false, ticket, began: 0) is > 0 and int part)
         {
             (ticket.Proposal, ticket.Part) = (open, part);
             cluster.Coverage.SharedWrites++;

@@ -32,19 +32,14 @@ internal sealed class LoneSourceTests : IDisposable
         await member.PutAsync("key", "acknowledged");
 
         // The old state has a higher index than any read index of this member, so it would pass each barrier.
-        Assert.That(await Wait.UntilAsync(ReadAsync, read => read is not null), Is.EqualTo("acknowledged"));
-
-        async Task<string?> ReadAsync()
-        {
-            try
-            {
-                return await observer.GetAsync<string>("key");
-            }
-            catch (LoomException refusal) when (refusal.Code is LoomErrorCode.NewEpoch or LoomErrorCode.NoQuorum)
-            {
-                return null;
-            }
-        }
+        await Wait.UntilAsync(() =>
+            observer.Status.Raft is { NoQuorum: true, Problem: { } problem }
+            && problem.Contains("lacks writes", StringComparison.Ordinal)
+        );
+        await Assert.ThatAsync(
+            async () => await observer.GetAsync<string>("key"),
+            ErrorCode.IsThrown(LoomErrorCode.NoQuorum)
+        );
     }
 
     [Test]

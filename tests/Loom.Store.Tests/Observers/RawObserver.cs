@@ -33,7 +33,10 @@ internal sealed class RawObserver : IDisposable
             throw new IOException(response.Reason);
         }
 
-        FeedCodec.Encode(Connection.Begin(), new Subscription(after, largestWrite, default, Lineage.Empty.Ancestry));
+        FeedCodec.Encode(
+            Connection.Begin(),
+            new Subscription(after, largestWrite, default, default, Lineage.Empty.Ancestry)
+        );
         Connection.Send(FrameKind.Subscribe);
     }
 

@@ -209,8 +209,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.NewEpoch,
             "new epoch",
-            "The cluster was restored or recovered, or its members went back to older copies of their disks. Writes may be lost, and revisions from before mean nothing now.",
-            "Read the keys again, then watch from the revision after that of the response. Observers and clients need no restart."
+            "The cluster was restored or recovered, or its members went back to older copies of their disks. Writes may be lost, so this client or observer has ended for good.",
+            "Start the process again, or create a new store. A host stops by itself, so that its supervisor restarts it. Discard the revisions that you have kept."
         ),
         new(
             LoomErrorCode.WatchLost,

@@ -180,8 +180,9 @@ public enum LoomErrorCode
     AuthLimitExceeded = 1069,
 
     /// <summary>
-    /// The cluster was restored or recovered, or its members went back to older disks. Earlier revisions do not belong
-    /// to the new history. Watches and the calls that were under way end with this code.
+    /// The cluster was restored or recovered, or its members went back to older disks. The client or observer has
+    /// ended for good, and each of its calls and watches fails with this code. Its host stops, so that a supervisor
+    /// starts it again. Without a host, create a new store.
     /// </summary>
     NewEpoch = 1040,
 

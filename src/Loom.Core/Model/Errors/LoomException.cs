@@ -42,18 +42,19 @@ public class LoomException : Exception
     internal bool MayRetryIfIdempotent =>
         Code switch
         {
-            LoomErrorCode.Stopped or LoomErrorCode.MemberFailed => false,
+            _ when HasStoreEnded => false,
             LoomErrorCode.LeaderChanged
             or LoomErrorCode.Overloaded
             or LoomErrorCode.NoQuorum
             or LoomErrorCode.DeadlineExceeded
             or LoomErrorCode.NotInitialized
             or LoomErrorCode.ClusterMismatch => true,
-
-            // A watch that begins again at the same revision would skip events.
-            LoomErrorCode.NewEpoch => this is not WatchCompactedException,
             _ => Outcome == WriteOutcome.Unknown,
         };
+
+    /// <summary>Whether the store serves no further call, because it was closed, has failed, or has met a restored cluster.</summary>
+    internal bool HasStoreEnded =>
+        Code is LoomErrorCode.Stopped or LoomErrorCode.MemberFailed or LoomErrorCode.NewEpoch;
 
     /// <summary>The message without the code.</summary>
     internal string Text { get; }

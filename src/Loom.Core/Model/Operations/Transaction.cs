@@ -37,12 +37,6 @@ public sealed record Transaction
     public long MaxBytes { get; init; }
 
     /// <summary>
-    /// The store's history of revisions to which the revisions in the conditions belong. A store that follows another
-    /// one, as after a restore, refuses the transaction with NewEpoch (rule H3).
-    /// </summary>
-    internal StoreHistory? History { get; init; }
-
-    /// <summary>
     /// Whether its operations are transactions that are applied one after the other (<see cref="TransactionGroup"/>).
     /// </summary>
     internal bool IsGroup { get; init; }

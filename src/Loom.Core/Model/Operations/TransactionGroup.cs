@@ -25,7 +25,6 @@ internal static class TransactionGroup
             : new Transaction([], [.. transactions.Select(static one => new NestedOperation(one))], [])
             {
                 IsGroup = true,
-                History = transactions[0].History,
             };
 
     public static bool IsWellFormed(Transaction group) =>

@@ -18,12 +18,6 @@ public sealed record WatchQuery
     /// </summary>
     public Revision From { get; init; }
 
-    /// <summary>
-    /// The store's history of revisions to which <see cref="From"/> belongs, so that the watch notices a restore since
-    /// then. If it is null, that is the store's history at the call.
-    /// </summary>
-    internal StoreHistory? History { get; init; }
-
     /// <summary>Whether to deliver puts. The default is true.</summary>
     public bool IncludePuts { get; init; } = true;
 

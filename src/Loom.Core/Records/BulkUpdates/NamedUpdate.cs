@@ -24,9 +24,8 @@ internal sealed class NamedUpdate
     private readonly byte[] key;
     private readonly string query;
 
-    // The stored bytes that this call has last read or written, and the history in which it did.
+    // The stored bytes that this call has last read or written.
     private ReadOnlyMemory<byte> known;
-    private StoreHistory history;
 
     public NamedUpdate(Writer writer, MapKeys map, string name, string query)
     {
@@ -38,7 +37,6 @@ internal sealed class NamedUpdate
         this.writer = writer;
         this.query = query;
         key = map.Update(name);
-        history = writer.Store.History;
         Name = name;
     }
 
@@ -49,17 +47,15 @@ internal sealed class NamedUpdate
     /// overwritten.</exception>
     public async Task<UpdateState> ReadAsync(CancellationToken ct)
     {
-        StoreHistory now = writer.Store.History;
         KeyValue? stored = await writer.Store.GetAsync(key, ReadConsistency.Linearizable, ct).ConfigureAwait(false);
 
-        // To start again would change the first records twice. But a restore has also taken back their changes.
-        if (stored is null && !known.IsEmpty && !history.HasEnded)
+        // To start again would change the first records twice.
+        if (stored is null && !known.IsEmpty)
         {
             throw UpdateErrors.Forgotten(KeyText.Of(key));
         }
 
         known = stored?.Value ?? default;
-        history = now;
         return (stored is null ? new(query) : UpdateState.Read(stored.Value)) switch
         {
             null => throw UpdateErrors.Overwritten(KeyText.Of(key)),
@@ -126,7 +122,7 @@ internal sealed class NamedUpdate
             Error = error.Length > MaxErrorLength ? error[..MaxErrorLength] + "…" : error,
         };
         Compare isUnchanged = known.IsEmpty ? Missing(key) : Value(key) == known;
-        Transaction note = new([isUnchanged], [new PutOperation(key, failed.Write())], []) { History = history };
+        Transaction note = new([isUnchanged], [new PutOperation(key, failed.Write())], []);
         try
         {
             await writer.Keys.TransactAsync(note, null, ct).ConfigureAwait(false);

@@ -24,7 +24,6 @@ internal sealed class SteppedUpdate<TKey, TValue>
     private readonly IProgress<long>? progress;
     private readonly RangeSteps steps;
     private UpdateState state;
-    private StoreHistory history;
 
     // How many transient errors have come since the last step that was applied.
     private int failures;
@@ -44,7 +43,6 @@ internal sealed class SteppedUpdate<TKey, TValue>
         step = new((MapLayout<TKey, TValue>)query.Map, targets, update);
         state = new(targets.Hash());
         named = name is null ? null : new(writer, map.Keys, name, state.Query);
-        history = Store.History;
     }
 
     private ILoomStore Store => writer.Store;
@@ -101,14 +99,13 @@ internal sealed class SteppedUpdate<TKey, TValue>
     }
 
     private bool MayRetry(LoomException error) =>
-        named is null ? error.IsTransient && !history.HasEnded && failures < MaxRetries : error.MayRetryIfIdempotent;
+        named is null ? error.IsTransient && failures < MaxRetries : error.MayRetryIfIdempotent;
 
     /// <summary>Goes on from the present state, until the update is done or another caller has stopped running it.</summary>
     private async Task ContinueAsync(CancellationToken ct)
     {
         if (named is not null)
         {
-            history = Store.History;
             state = await named.ReadAsync(ct).ConfigureAwait(false);
         }
 
@@ -194,8 +191,6 @@ internal sealed class SteppedUpdate<TKey, TValue>
             next = null;
             step.FailedId = null;
 
-            // After a restore, the records before the position may be unchanged again.
-            history.ThrowIfEnded();
             t.RequireFirstInGroup();
             if (named is not null && !await named.IsUnchangedAsync(t).ConfigureAwait(false))
             {

@@ -42,7 +42,7 @@ internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
     /// against the writers of those keys.</param>
     public KeyRange[] ContendedKeys(bool includesAllReads)
     {
-        List<KeyRange> written = ToTransaction(null).Written();
+        List<KeyRange> written = ToTransaction().Written();
         List<KeyRange> keys = new(written.Count);
         foreach (KeyRange key in written)
         {
@@ -64,8 +64,7 @@ internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
         return [.. keys];
     }
 
-    public Transaction ToTransaction(StoreHistory? history) =>
-        new(reads.Set.Conditions, writes, []) { History = history };
+    public Transaction ToTransaction() => new(reads.Set.Conditions, writes, []);
 
     /// <summary>
     /// Returns whether a written key lies in a range that was read, or may change an index entry in it.

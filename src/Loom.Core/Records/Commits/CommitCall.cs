@@ -56,7 +56,6 @@ internal sealed class CommitCall : IDisposable
     {
         call.Token.ThrowIfCancellationRequested();
         await route.AwaitRunAsync().ConfigureAwait(false);
-        StoreHistory history = Store.History;
         TransactionReads reads = new(Store, call.Token, route.Earlier) { LentEarlier = lentObjects };
         trace.BeginRun();
         if (await TryBuildAsync(reads).ConfigureAwait(false) is not { } commit)
@@ -69,7 +68,7 @@ internal sealed class CommitCall : IDisposable
         // A run that has only read, at one revision that is no older than the call, needs no check. So a function that
         // writes nothing never loses against a writer.
         bool hasNoFence = call.Loop.Send is null || call.Loop.IsFresh;
-        if (commit.IsEmpty && hasNoFence && !history.HasEnded && IsCertain(reads) && reads.Revision != 0)
+        if (commit.IsEmpty && hasNoFence && IsCertain(reads) && reads.Revision != 0)
         {
             return new Revision(reads.Revision);
         }
@@ -79,7 +78,7 @@ internal sealed class CommitCall : IDisposable
             return null;
         }
 
-        Transaction transaction = commit.ToTransaction(history);
+        Transaction transaction = commit.ToTransaction();
         Revision? revision = await CommitAsync(commit, transaction, reads.Revision).ConfigureAwait(false);
         if (revision is not null)
         {
@@ -236,12 +235,6 @@ internal sealed class CommitCall : IDisposable
             )
         {
             commit.Leases.Forget(Store);
-        }
-        catch (LoomException refusal)
-            when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied } && !call.IsSpent)
-        {
-            // The cluster was restored or has gone back. The function has read the old history, so it runs again (rule
-            // H3).
         }
 
         if (call.Losses > losses)

@@ -25,7 +25,7 @@ internal sealed class CommitTrace : IDisposable
         activity?.SetTag("loom.runs", runs);
     }
 
-    public void Built(Commit commit) => activity?.SetTag("loom.map", MapsOf(commit.ToTransaction(null)));
+    public void Built(Commit commit) => activity?.SetTag("loom.map", MapsOf(commit.ToTransaction()));
 
     /// <summary>
     /// Adds an event to the commit's tracing span, which says that another writer has changed what the transaction had

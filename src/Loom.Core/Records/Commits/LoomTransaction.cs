@@ -190,8 +190,7 @@ public sealed partial class LoomTransaction
     /// Returns whether another store is a second process on the same replica. A test store and its hosts are such, so a
     /// test can pass a host's queue to a transaction of the test store.
     /// </summary>
-    private bool SharesReplica(ILoomStore other) =>
-        other.History == Reads.Store.History && other.History != StoreHistory.Endless;
+    private bool SharesReplica(ILoomStore other) => other.History == Reads.Store.History;
 
     private static LeaseId? Named(LeaseId lease) => lease == LeaseId.None ? null : lease;
 

@@ -24,7 +24,6 @@ internal sealed class QueryReads(QuerySource source)
     private static readonly TimeSpan LongTime = TimeSpan.FromMilliseconds(20);
 
     private readonly long start = Stopwatch.GetTimestamp();
-    private readonly StoreHistory history = source.Writer.Store.History;
 
     /// <summary>The reader, which sees the writes that its transaction had made when the query began, and no later ones.</summary>
     public Reader Reader { get; } = source.Reader.ForQuery();
@@ -246,12 +245,6 @@ internal sealed class QueryReads(QuerySource source)
 
     private void NoteRead(Revision current)
     {
-        // After a restore, the same revision may stand for another state.
-        if (HasRead)
-        {
-            history.ThrowIfEnded();
-        }
-
         HasRead = true;
         Revision = Revision.Number > 0 ? Revision : current;
     }

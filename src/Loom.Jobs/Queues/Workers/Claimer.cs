@@ -197,9 +197,6 @@ internal sealed class Claimer(WorkerParts worker)
             [ModRevision(keys.Control.All) < taken.Revision + 1, Lease(ownKey) == lease],
             claims,
             [new RangeOperation(new(KeyRange.Single(ownKey)) { KeysOnly = true })]
-        )
-        {
-            History = taken.History,
-        };
+        );
     }
 }

@@ -103,7 +103,7 @@ internal sealed partial class HeldJob
         if (!Interlocked.Exchange(ref isDisposed, true))
         {
             leaseLost.Unregister();
-            Worker.View.Leave(Id, lease.History.HasEnded ? 0 : endedAt);
+            Worker.View.Leave(Id, endedAt);
         }
     }
 

@@ -108,7 +108,7 @@ internal sealed partial class HeldJob : IAsyncDisposable
     /// </summary>
     public Compare Stands => field ??= Conditions.CreateRevision(stored.Key) == stored.CreateRevision;
 
-    public FencedStore Fenced => field ??= new(Store, Fence, lease.History, () => NoteLost(isGone: true));
+    public FencedStore Fenced => field ??= new(Store, Fence, isEpochChecked: true, () => NoteLost(isGone: true));
 
     /// <summary>
     /// The token that the handler gets. It is cancelled when the job is stopped or lost, runs out of time, or its
@@ -243,8 +243,7 @@ internal sealed partial class HeldJob : IAsyncDisposable
     public bool IsSameRun([NotNullWhen(true)] StoredJob? job) =>
         job?.Record is { IsOpen: true } now
         && (now.Nonce, now.Restarts, now.Termination) == (Record.Nonce, Record.Restarts, Record.Termination)
-        && ParentLink.IsSame(now, Record)
-        && !lease.History.HasEnded;
+        && ParentLink.IsSame(now, Record);
 
     /// <summary>
     /// Cancels the handler's token after a delay, which may be zero. The token's callbacks run on another thread.
@@ -337,17 +336,15 @@ internal sealed partial class HeldJob : IAsyncDisposable
     )
     {
         token.ThrowIfCancellationRequested();
-        own.History?.ThrowIfEnded();
         bool isShared = own is { Compares: [], Success: [], Turn: null };
 
         // If the transaction fails, this branch checks the guards alone. So we can tell a failed guard from a change of
         // something that the caller has read.
         Operation[] otherwise = own.Compares.Count == 0 ? [] : [new NestedOperation(new(guards, [], []))];
         Transaction whole = isShared
-            ? new(guards, writes, []) { History = lease.History, BacklogRole = role }
+            ? new(guards, writes, []) { BacklogRole = role }
             : new([.. guards, .. own.Compares], [.. own.Success, .. writes], otherwise)
             {
-                History = lease.History,
                 Turn = own.Turn,
                 BacklogRole = role,
             };
@@ -369,14 +366,6 @@ internal sealed partial class HeldJob : IAsyncDisposable
             // be refused too.
             ExceptionDispatchInfo.Throw(refusal);
             throw;
-        }
-        catch (LoomException refusal)
-            when (refusal is { Code: LoomErrorCode.NewEpoch, Outcome: WriteOutcome.NotApplied }
-                && lease.History.HasEnded
-            )
-        {
-            NoteLost(isGone: true);
-            throw FenceErrors.OtherHistory(Fence, lease.History.Reason!);
         }
     }
 
@@ -426,7 +415,9 @@ internal sealed partial class HeldJob : IAsyncDisposable
         }
 
         _ = cancelled.CancelAsync();
-        if (lease.History.HasEnded)
+
+        // A store that has ended cannot take a late result either.
+        if (Store.History.HasEnded)
         {
             _ = givenUp.CancelAsync();
         }

@@ -81,9 +81,6 @@ internal sealed class JobLook(WorkerParts worker)
                                     JobWrites.Move(keys, job.Id, job, job.Record with { Sequence = place }, now),
                                     []
                                 )
-                                {
-                                    History = worker.View.History,
-                                }
                         ),
                 ],
                 stop
@@ -170,7 +167,7 @@ internal sealed class JobLook(WorkerParts worker)
             return true;
         }
 
-        Transaction change = new(conditions, writes, []) { History = worker.View.History };
+        Transaction change = new(conditions, writes, []);
         TransactionResult result = await worker.Shared.RunAsync(change).WaitAsync(stop).ConfigureAwait(false);
         if (
             (result.Succeeded || result.WasConfirmedByRetry)

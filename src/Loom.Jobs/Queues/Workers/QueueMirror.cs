@@ -6,10 +6,8 @@ namespace Loom.Jobs;
 /// A parsed copy of the keys in <see cref="JobKeys.Live"/> at one revision, without the timers. It is not thread-safe:
 /// <see cref="QueueView"/> guards it.
 /// </summary>
-internal sealed class QueueMirror(JobKeys keys, StoreHistory history, Func<StoredJob, bool> isForWorker)
+internal sealed class QueueMirror(JobKeys keys, Func<StoredJob, bool> isForWorker)
 {
-    public StoreHistory History => history;
-
     public long Revision { get; set; }
 
     /// <summary>How many of the queue's keys this copy in a worker's memory has.</summary>

@@ -34,7 +34,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     // The claims under which a handler that may run only once has begun, and whose end could not be written.
     private readonly Dictionary<string, long> unsaved = [];
     private readonly HashSet<string> toLookAt = [];
-    private QueueMirror mirror = new(keys, StoreHistory.Endless, _ => false);
+    private QueueMirror mirror = new(keys, _ => false);
     private DateTimeOffset? firstTimer;
 
     // The id of the busy job that is suspected of crashes. There is at most one, so that a crash tells the suspects
@@ -54,14 +54,8 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
 
     public bool IsPaused => Volatile.Read(ref mirror).Control.IsPaused;
 
-    /// <summary>
-    /// The history of the store from which the view was loaded. Writes for timers and schedules carry it, so that a
-    /// restored cluster refuses them until its pause has ended and the view is loaded again (rule H6).
-    /// </summary>
-    public StoreHistory History => Volatile.Read(ref mirror).History;
-
-    /// <summary>Whether the view was loaded, and the cluster has not been restored since.</summary>
-    public bool IsLoaded => Volatile.Read(ref mirror) is { Revision: > 0, History.HasEnded: false };
+    /// <summary>Whether the view was loaded.</summary>
+    public bool IsLoaded => Volatile.Read(ref mirror).Revision > 0;
 
     /// <summary>
     /// The revision and the number of keys of the worker's copy of the queue in memory. A test's clock compares them
@@ -110,11 +104,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     /// </summary>
     public (JobSchedule Schedule, long ModRevision)[] Schedules() =>
         Locked(() =>
-            mirror
-                .Schedules.Values.Where(one =>
-                    !one.Schedule.IsPaused && mirror is { History.HasEnded: false, Control.IsPaused: false }
-                )
-                .ToArray()
+            mirror.Schedules.Values.Where(one => !one.Schedule.IsPaused && !mirror.Control.IsPaused).ToArray()
         );
 
     /// <summary>
@@ -127,10 +117,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
         lock (gate)
         {
             maxCount = Math.Min(maxCount, mirror.Control.Free(mirror.Jobs.Running, now, out next));
-            List<TakenJob> jobs =
-                maxCount > 0 && !mirror.History.HasEnded
-                    ? mirror.Jobs.Take(now, maxCount, skip, suspect is null, out next)
-                    : [];
+            List<TakenJob> jobs = maxCount > 0 ? mirror.Jobs.Take(now, maxCount, skip, suspect is null, out next) : [];
             foreach (TakenJob one in jobs)
             {
                 busy.Add(one.Job.Id, null);
@@ -140,7 +127,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
                 }
             }
 
-            return new(jobs, mirror.Revision, mirror.History, mirror.Control);
+            return new(jobs, mirror.Revision, mirror.Control);
         }
     }
 
@@ -293,11 +280,11 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     /// Replaces the worker's copy of the queue in memory with the keys of a fresh read, when the watch on the queue
     /// starts or starts again.
     /// </summary>
-    public void Load(IEnumerable<KeyValue> pairs, long revision, StoreHistory history)
+    public void Load(IEnumerable<KeyValue> pairs, long revision)
     {
         lock (gate)
         {
-            mirror = new QueueMirror(keys, history, IsForWorker) { Revision = revision };
+            mirror = new QueueMirror(keys, IsForWorker) { Revision = revision };
             foreach (KeyValue pair in pairs)
             {
                 mirror.Set(pair, exists: true);
@@ -458,13 +445,5 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
 /// </summary>
 /// <param name="Jobs">The jobs, in the order in which they should start.</param>
 /// <param name="Revision">The revision of the view when it counted the running jobs.</param>
-/// <param name="History">
-/// The history of the store that this revision belongs to. A restore from a backup starts another one.
-/// </param>
 /// <param name="Control">The queue's pause and limits at that revision.</param>
-internal readonly record struct TakenJobs(
-    List<TakenJob> Jobs,
-    long Revision,
-    StoreHistory History,
-    QueueControl Control
-);
+internal readonly record struct TakenJobs(List<TakenJob> Jobs, long Revision, QueueControl Control);

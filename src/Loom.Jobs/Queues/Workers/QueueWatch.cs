@@ -30,8 +30,7 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
     /// that revision.
     /// </summary>
     public static bool IsMendedByReading(LoomException exception) =>
-        exception.MayRetryIfIdempotent
-        || exception.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost;
+        exception.MayRetryIfIdempotent || exception.Code is LoomErrorCode.Compacted or LoomErrorCode.WatchLost;
 
     public void ThrowIfFailed() => failure?.Throw();
 
@@ -62,7 +61,6 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
     {
         try
         {
-            StoreHistory history = store.History;
             JobKeys keys = queue.Keys;
             KeyRange[] aroundTimers =
             [
@@ -99,12 +97,12 @@ internal sealed class QueueWatch(ILoomStore store, JobQueue queue, QueueView vie
                 return;
             }
 
-            view.Load(pairs, loaded.Number, history);
+            view.Load(pairs, loaded.Number);
             isStalled = false;
 
             // This method runs for as long as the watch does, and must not keep the first read in memory.
             pairs = [];
-            WatchQuery changes = new(keys.Live.All) { From = loaded.Next, History = history };
+            WatchQuery changes = new(keys.Live.All) { From = loaded.Next };
             await foreach (WatchBatch batch in store.WatchAsync(changes, stop).ConfigureAwait(false))
             {
                 view.Apply(batch);

@@ -153,7 +153,7 @@ internal sealed class RememberedIds(WorkerParts worker)
 
     private async Task<bool> SendAsync(StoredJob job, List<Operation> writes, CancellationToken token)
     {
-        Transaction change = new([job.Unchanged], writes, []) { History = worker.View.History };
+        Transaction change = new([job.Unchanged], writes, []);
         return (await worker.Shared.RunAsync(change).WaitAsync(token).ConfigureAwait(false)).Succeeded;
     }
 

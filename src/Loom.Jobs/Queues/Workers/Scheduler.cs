@@ -91,7 +91,7 @@ internal sealed class Scheduler(WorkerParts worker)
     {
         try
         {
-            await worker.Shared.RunAsync(write with { History = worker.View.History }).ConfigureAwait(false);
+            await worker.Shared.RunAsync(write).ConfigureAwait(false);
             return null;
         }
         catch (LoomException refusal) when (!refusal.MayRetryIfIdempotent)

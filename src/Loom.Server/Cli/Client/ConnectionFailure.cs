@@ -41,7 +41,7 @@ internal static class ConnectionFailure
             );
         }
 
-        if (none.Code == LoomErrorCode.Stopped)
+        if (none.HasStoreEnded)
         {
             return CommandException.Failure(none.Text.TrimEnd('.'), "read the keys again, and start the command again");
         }

@@ -57,7 +57,7 @@ internal sealed class EventFeed(CommandClient members, WatchQuery query) : IAsyn
             ThrowIfLost();
             return [];
         }
-        catch (WatchCompactedException gone) when (gone.Code == LoomErrorCode.Compacted)
+        catch (WatchCompactedException gone)
         {
             throw new HistoryGoneException(Next, gone.CompactRevision.Number);
         }

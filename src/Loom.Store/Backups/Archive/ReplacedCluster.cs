@@ -77,7 +77,7 @@ internal sealed record ReplacedCluster(Lineage Lineage, long Revision, long Epoc
         ulong restored = backup.Report.ClusterId;
         if (!source.IsArchive && restored == id)
         {
-            return new(RaftRestoration.LineageOf(backup.Description) with { ArchivedUntil = 0 }, Revision: 0);
+            return new(RaftRestoration.LineageOf(backup.Description), Revision: 0);
         }
 
         if (
@@ -109,16 +109,7 @@ internal sealed record ReplacedCluster(Lineage Lineage, long Revision, long Epoc
 
             if (lineage.IsOrReplaces(restored))
             {
-                // Only a replay to the end proves that the archive has all that an observer has.
-                long until = restored == id ? backup.Report.CompleteUntil?.ToUnixTimeMilliseconds() ?? 0 : 0;
-                return new(
-                    lineage with
-                    {
-                        ArchivedUntil = until,
-                    },
-                    own.Max(one => one.Files.Max(file => file.Revision)),
-                    epoch
-                );
+                return new(lineage, own.Max(one => one.Files.Max(file => file.Revision)), epoch);
             }
         }
 

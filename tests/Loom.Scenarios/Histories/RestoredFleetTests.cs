@@ -3,71 +3,93 @@ using System.Text;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;
 using NUnit.Framework;
+using NUnit.Framework.Constraints;
 using static Loom.Scenarios.Histories.Site;
 
 namespace Loom.Scenarios.Histories;
 
 /// <summary>
-/// Goal: observers and clients follow the cluster that takes the place of theirs, and nothing of the old history goes on
-/// in it (H1 to H3). Method: the same stores live through each disaster, and get no command.
+/// Goal: observers and clients end when another cluster takes the place of theirs, and nothing of the old history goes on
+/// in it (H1 to H3). Method: the stores live through each disaster and get no command, and new stores stand for a restart.
 /// </summary>
 [Category(Tier.Slow)]
-public sealed class FollowingTests
+public sealed class RestoredFleetTests
 {
     private static readonly LoomLockOptions Lasting = new() { TimeToLive = TimeSpan.FromHours(1) };
 
+    private static IResolveConstraint HasEnded => ErrorCode.IsThrown(LoomErrorCode.NewEpoch);
+
+    /// <summary>The backup has the locks, the sessions and all that the commits have read, so only the end stops them.</summary>
     [Test]
-    [Category(Tier.Full)]
-    public async Task A_fleet_follows_each_restore_and_never_goes_back()
+    public async Task No_lock_commit_or_reserved_id_from_before_a_restore_is_used_after_it([Values] bool isObserver)
     {
         await using Site site = await OneAsync();
-        LoomStore observer = await site.ObserveAsync();
-        ILoomStore[] fleet = [observer, await site.ConnectAsync()];
-        LockHandle[] locks =
-        [
-            .. await Task.WhenAll(fleet.Select((one, i) => new LoomLock(one, $"lock{i}", Lasting).AcquireAsync())),
-        ];
-        await PutAsync(observer, "k/kept");
-        string backup = site.Save();
-        Task<Watched>[] watches = await WatchAsync(fleet);
-        await PutAsync(observer, "k/lost");
-        Action oldCluster = site.CopyDisks();
-
-        site.Restore(backup);
-        await site.Cluster.ServeAsync();
-
-        foreach ((ILoomStore store, LockHandle held, Task<Watched> watch) in fleet.Zip(locks, watches))
+        ILoomStore store = await site.JoinAsync(isObserver);
+        await using LockHandle held = await new LoomLock(store, "lock", Lasting).AcquireAsync();
+        await PutAsync(store, "k/kept");
+        _ = await store.NextIdAsync("ids");
+        TaskCompletionSource hasRead = new();
+        TaskCompletionSource mayCommit = new();
+        Task committing = store.CommitAsync(async t =>
         {
-            await EndsAsync(watch, "was restored or recovered");
-            await Wait.UntilAsync(() => held.LostToken.IsCancellationRequested);
-            Assert.That(held.LostReason, Does.Contain("was restored or recovered"));
-            Assert.That(await KeysAsync(store, held.Name), Has.Length.EqualTo(1), "the backup has the claim");
-            await Assert.ThatAsync(
-                async () => await held.Fenced.PutAsync("k/fenced", "1"),
-                Throws.InstanceOf<FenceLostException>()
-            );
-            await held.DisposeAsync();
-            await using LockHandle next = await new LoomLock(store, held.Name).AcquireAsync().WaitAsync(Wait.Timeout);
-            Assert.That(next.FencingToken, Is.GreaterThan(held.FencingToken));
-            Assert.That(await KeysAsync(store, "k/"), Is.EqualTo(["k/kept"]));
-        }
+            _ = await t.GetAsync<int>("k/commit");
+            hasRead.TrySetResult();
+            await mayCommit.Task;
+            t.Put("k/commit", 1);
+        });
+        await hasRead.Task.WaitAsync(Wait.Timeout);
+        Task<Watched>[] watches = await WatchAsync([store]);
 
-        // The second restore of one backup has the epoch and the revisions of the first.
-        await PutAsync(fleet[1], "k/first");
-        Action firstRestore = site.CopyDisks();
-        site.Restore(backup);
-        await site.Cluster.ServeAsync();
-        await HoldsAsync(fleet, "k/kept");
-
-        await PutAsync(fleet[1], "k/second");
         site.Restore(site.Save());
         await site.Cluster.ServeAsync();
+
+        await EndsAsync(watches[0], "was restored or recovered");
+        await Wait.UntilAsync(() => held.LostToken.IsCancellationRequested);
+        Assert.That(held.LostReason, Does.Contain("was restored or recovered"));
+        mayCommit.SetResult();
+        await Assert.ThatAsync(() => committing.WaitAsync(Wait.Timeout), HasEnded);
+        await Assert.ThatAsync(() => held.Fenced.PutAsync("k/fenced", "1"), HasEnded);
+        await Assert.ThatAsync(() => store.PutAsync("k/plain", "1"), HasEnded);
+        await Assert.ThatAsync(() => store.NextIdAsync("ids"), HasEnded);
+        await Assert.ThatAsync(async () => await store.RangeAsync(KeyRange.All, ReadConsistency.Local), HasEnded);
+
+        // The observer still has the token of the old cluster.
+        ILoomStore restarted = await site.JoinAsync(isObserver);
+        Assert.That(await KeysAsync(restarted, held.Name), Has.Length.EqualTo(1), "the backup has the claim");
+        await Assert.ThatAsync(
+            () => new FencedStore(restarted, held.FencingToken).PutAsync("k/handed-over", "1"),
+            Throws.InstanceOf<FenceLostException>()
+        );
+        await restarted.Leases.RevokeAsync(held.Lease);
+        await using LockHandle next = await new LoomLock(restarted, held.Name).AcquireAsync().WaitAsync(Wait.Timeout);
+        Assert.That(next.FencingToken, Is.GreaterThan(held.FencingToken));
+        await HoldsAsync([restarted], "k/kept");
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_fleet_ends_neither_for_an_old_cluster_nor_for_another_restore_of_its_backup()
+    {
+        await using Site site = await OneAsync();
+        await PutAsync(await site.ConnectAsync(), "k/kept");
+        string backup = site.Save();
+        Action oldCluster = site.CopyDisks();
+        site.Restore(backup);
+        await site.Cluster.ServeAsync();
+        Action firstRestore = site.CopyDisks();
+
+        // The second restore of one backup has the epoch and the revisions of the first.
+        site.Restore(backup);
+        await site.Cluster.ServeAsync();
+        await PutAsync(await site.ConnectAsync(), "k/second");
+        site.Restore(site.Save());
+        await site.Cluster.ServeAsync();
+        ILoomStore[] fleet = [await site.ObserveAsync(), await site.ConnectAsync()];
         await HoldsAsync(fleet, "k/kept", "k/second");
-        await HoldsAsync([await site.ObserveAsync()], "k/kept", "k/second");
         Action newest = site.CopyDisks();
 
         foreach (
-            (Action back, string why) in new[] { (oldCluster, "is an old one"), (firstRestore, "an earlier restore") }
+            (Action back, string why) in new[] { (oldCluster, "is an old one"), (firstRestore, "another restore") }
         )
         {
             back();
@@ -81,7 +103,7 @@ public sealed class FollowingTests
     }
 
     [Test]
-    public async Task A_fleet_follows_a_recovery_and_the_old_member_that_is_left_stops()
+    public async Task A_fleet_ends_with_a_recovery_and_the_old_member_that_is_left_stops()
     {
         await using Site site = await ThreeAsync();
         ILoomStore[] fleet = [await site.ObserveAsync(), await site.ConnectAsync()];
@@ -100,6 +122,7 @@ public sealed class FollowingTests
         site.Cluster.Start(east);
 
         await Task.WhenAll(watches.Select(watch => EndsAsync(watch, "was restored or recovered")));
+        fleet = [await site.ObserveAsync(), await site.ConnectAsync()];
         await PutAsync(fleet[0], "k/observer");
         await PutAsync(fleet[1], "k/client");
         await HoldsAsync(fleet, "k/client", "k/kept", "k/observer");
@@ -109,7 +132,7 @@ public sealed class FollowingTests
     /// <summary>A busy machine only makes the wait longer, so the bound cannot fail by chance.</summary>
     [Test]
     [Category(Tier.Full)]
-    public async Task A_client_does_not_leave_its_cluster_within_the_time_of_a_slow_election()
+    public async Task A_client_does_not_end_within_the_time_of_a_slow_election()
     {
         await using Site site = new(await Clusters.NewThree(null, "--election-timeout", "3s").ServeAsync());
         await using Site restored = await OneAsync();
@@ -186,15 +209,15 @@ public sealed class FollowingTests
         await site.Cluster.ServeAsync();
         await HoldsAsync(fleet, "k/kept");
         Task<Watched>[] watches = await WatchAsync(fleet);
-        long[] reserved = await Task.WhenAll(fleet.Select(store => UntilServedAsync(() => store.NextIdAsync("ids"))));
+        await Task.WhenAll(fleet.Select(store => UntilServedAsync(() => store.NextIdAsync("ids"))));
         await FillAsync(fleet[2], "k/lost", 20);
         await Task.WhenAll(fleet.Select(store => KeysAsync(store, "k/")));
         TaskCompletionSource hasRead = new(),
             mayCommit = new();
-        Task committing = fleet[0]
+        Task committing = fleet[2]
             .CommitAsync(async t =>
             {
-                int keys = (await fleet[0].RangeAsync(KeyRange.Prefix("k/lost"))).KeyValues.Count;
+                int keys = (await fleet[2].RangeAsync(KeyRange.Prefix("k/lost"))).KeyValues.Count;
                 hasRead.TrySetResult();
                 await mayCommit.Task;
                 t.Put("count", keys);
@@ -210,33 +233,35 @@ public sealed class FollowingTests
         await FillAsync(await site.ConnectAsync(), "new", 80);
         toClient.Thaw();
 
-        foreach ((Task<Watched> watch, Task write) in watches.Zip(writes))
+        foreach (int client in (int[])[1, 2])
         {
-            Watched seen = await EndsAsync(watch, "older copies of their disks");
+            Watched seen = await EndsAsync(watches[client], "older copies of their disks");
             Assert.That(seen.Keys, Has.All.StartWith("k/lost"));
-            await Assert.ThatAsync(() => write.WaitAsync(Wait.Timeout), Throws.InstanceOf<LoomException>());
+            await Assert.ThatAsync(() => writes[client].WaitAsync(Wait.Timeout), HasEnded);
+            await Assert.ThatAsync(() => fleet[client].NextIdAsync("ids"), HasEnded);
         }
 
-        await HoldsAsync(fleet, "k/kept");
         mayCommit.SetResult();
-        await committing.WaitAsync(Wait.Timeout);
-        Assert.That(await UntilServedAsync(() => fleet[0].GetAsync<int>("count")), Is.Zero);
+        await Assert.ThatAsync(() => committing.WaitAsync(Wait.Timeout), HasEnded);
 
-        // A block from before would give its next id. Another store reserves that block again.
-        long[] ids = await Task.WhenAll(fleet.Select(store => UntilServedAsync(() => store.NextIdAsync("ids"))));
-        Assert.That(ids.Intersect(reserved.Select(id => id + 1)), Is.Empty);
-        LoomBackupReport kept = await LoomBackup.VerifyAsync(Directory.GetFiles(site.Observers, "*.backup").Single());
+        await RefusesAsync([fleet[0]], "older copies of their disks");
+        LoomBackupReport kept = await SaveAsync((LoomStore)fleet[0], site);
         Assert.That(kept.KeyCount, Is.EqualTo(22), "the observer's copy has the lost keys");
-        Assert.That(((LoomStore)fleet[0]).Status.Warnings, Has.One.Contains(kept.Path));
         _ = await Wait.UntilAsync(
             () => Task.FromResult(Try("doctor", "-o", "json", "--endpoints", site.Cluster.Members[0].Endpoint)),
-            said => said.Contains($"The observer {Environment.MachineName} has kept writes", StringComparison.Ordinal)
+            said => said.Contains($"The observer {Environment.MachineName} has writes", StringComparison.Ordinal)
         );
+        await fleet[0].DisposeAsync();
+        await Assert.ThatAsync(() => writes[0].WaitAsync(Wait.Timeout), Throws.InstanceOf<LoomException>());
+
+        LoomClient restarted = await site.ConnectAsync();
+        await HoldsAsync([restarted], "k/kept");
+        Assert.That(await restarted.GetAsync("count"), Is.Null);
     }
 
     [Test]
     [Category(Tier.Full)]
-    public async Task A_fleet_follows_neither_an_empty_cluster_nor_a_copy_and_goes_on_after_the_restore()
+    public async Task A_fleet_ends_neither_for_an_empty_cluster_nor_for_a_copy_but_for_the_restore()
     {
         await using Site site = await OneAsync();
         ILoomStore[] fleet = [await site.ObserveAsync(), await site.ConnectAsync()];
@@ -265,72 +290,47 @@ public sealed class FollowingTests
         site.Restore(backup);
         await site.Cluster.ServeAsync();
         await Task.WhenAll(watches.Select(watch => EndsAsync(watch, "was restored or recovered")));
-        await HoldsAsync(fleet, "k/kept");
+        await HoldsAsync([await site.ObserveAsync(), await site.ConnectAsync()], "k/kept");
     }
 
     [Test]
-    [Category(Tier.Full)]
-    public async Task An_observer_keeps_its_newer_state_until_it_has_a_backup_of_it()
+    public async Task An_observer_that_is_ahead_keeps_its_copy_until_a_cluster_has_all_of_it()
     {
         await using Site site = await OneAsync();
         LoomStore observer = await site.ObserveAsync();
         await PutAsync(observer, "k/kept");
         string backup = site.Save();
         await PutAsync(observer, "k/newer");
-
-        // A replica gives two captures at a time, so the observer's own fails.
-        await using Stream first = await observer.Maintenance.OpenBackupAsync(),
-            second = await observer.Maintenance.OpenBackupAsync();
+        Task<Watched>[] watches = await WatchAsync([observer]);
 
         site.Restore(backup);
         await site.Cluster.ServeAsync();
-        await Wait.UntilAsync(() =>
-            observer.Status.Raft.Problem?.Contains("only when it has kept that", StringComparison.Ordinal) == true
-        );
-        Assert.That(observer.Get("k/newer"), Is.Not.Null);
 
-        await second.DisposeAsync();
-        await HoldsAsync([observer], "k/kept");
-        site.Restore(Directory.GetFiles(site.Observers).Single());
+        await RefusesAsync([observer], "may have their only copy");
+        await HoldsAsync([await site.ConnectAsync()], "k/kept");
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(observer.Get("k/newer"), Is.Not.Null);
+            Assert.That(observer.Status.Failure, Is.Null, "a failure would restart the process");
+            Assert.That(watches[0].IsCompleted, Is.False, "an exception might stop the application");
+        }
+
+        site.Restore((await SaveAsync(observer, site)).Path);
         await site.Cluster.ServeAsync();
-        await HoldsAsync([observer], "k/kept", "k/newer");
+        await EndsAsync(watches[0], "was restored or recovered");
+        await HoldsAsync([await site.ObserveAsync()], "k/kept", "k/newer");
     }
 
-    /// <summary>The figure of docs/performance.md. It prints the time, and asserts none.</summary>
-    [Test]
-    [Category(Tier.Full)]
-    public async Task Thirty_observers_and_clients_serve_after_a_restore()
+    private static async Task<LoomBackupReport> SaveAsync(LoomStore observer, Site site)
     {
-        await using Site site = await ThreeAsync();
-        List<ILoomStore> fleet = [];
-        for (int i = 0; i < 15; i++)
+        string file = Path.Combine(site.Cluster.Root, "observer.backup");
+        await using (Stream state = await observer.Maintenance.OpenBackupAsync())
+        await using (FileStream copy = File.Create(file))
         {
-            fleet.AddRange(await site.ObserveAsync(), await site.ConnectAsync());
+            await state.CopyToAsync(copy);
         }
 
-        await FillAsync(fleet[0], "data", 10_000);
-        string backup = site.Save();
-        await PutAsync(fleet[0], "lost");
-        await Task.WhenAll(fleet.Select(store => KeysAsync(store, "lost")));
-        site.Restore(backup);
-
-        site.Cluster.Members.ToList().ForEach(member => site.Cluster.Start(member));
-        Task<long>[] served = [.. fleet.Select(ServesAsync)];
-        await PutAsync(await site.ConnectAsync(), "first");
-        long first = Stopwatch.GetTimestamp();
-        long[] times = await Task.WhenAll(served);
-
-        TestContext.Out.WriteLine(
-            $"From the first write until all serve: {Stopwatch.GetElapsedTime(Math.Min(first, times.Min()), times.Max()).TotalSeconds:0.0} s"
-        );
-        Assert.That(await KeysAsync(fleet[0], "served"), Has.Length.EqualTo(30));
-
-        static async Task<long> ServesAsync(ILoomStore store, int number)
-        {
-            await PutAsync(store, $"served{number}");
-            Assert.That(await KeysAsync(store, "lost"), Is.Empty);
-            return Stopwatch.GetTimestamp();
-        }
+        return await LoomBackup.VerifyAsync(file);
     }
 
     private static Task FillAsync(ILoomStore store, string prefix, int keys) =>
@@ -391,8 +391,13 @@ public sealed class FollowingTests
     private static async Task<Watched> EndsAsync(Task<Watched> watch, string why)
     {
         Watched seen = await watch.WaitAsync(Wait.Timeout);
-        Assert.That(seen.End, Is.InstanceOf<WatchCompactedException>().And.Message.Contains(why));
-        Assert.That((seen.End.Code, seen.End.IsTransient), Is.EqualTo((LoomErrorCode.NewEpoch, false)));
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(seen.End.Message, Does.Contain(why));
+            Assert.That(seen.End.Code, Is.EqualTo(LoomErrorCode.NewEpoch));
+            Assert.That(seen.End.IsTransient, Is.False);
+        }
+
         return seen;
     }
 
