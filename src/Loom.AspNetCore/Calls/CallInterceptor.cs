@@ -34,11 +34,11 @@ internal sealed class CallInterceptor(
         using Activity? span = CallSpans.Start(context);
         try
         {
-            StoreHistory? history = await positions.EnterAsync(context);
+            bool wantsPosition = await positions.EnterAsync(context);
             member.RequireLeaderIfAsked(context);
             await formation.PassAsync(context);
             TResponse response = await continuation(request, context);
-            if (history is not null && positions.After(history) is { } position)
+            if (wantsPosition && positions.After() is { } position)
             {
                 context.ResponseTrailers.Add(CallMetadata.Position, position);
             }
@@ -92,11 +92,7 @@ internal sealed class CallInterceptor(
         CallMetrics.Counted call = metrics.Begin(context.Method, type);
         try
         {
-            if (await positions.EnterAsync(context) is { } history)
-            {
-                context.GetHttpContext().Features.Set(history);
-            }
-
+            _ = await positions.EnterAsync(context);
             member.RequireLeaderIfAsked(context);
             await stream();
             call.End(context.Status.StatusCode);
