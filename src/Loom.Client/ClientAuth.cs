@@ -37,7 +37,7 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
     {
         ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
         LogInResponse response = await Credentials
-            .AuthenticateAsync(calls.Core.Runner, call, user, password)
+            .AuthenticateAsync(calls.Shared.Runner, call, user, password)
             .ConfigureAwait(false);
         return new AuthToken { Revision = call.See(response.Revision), Text = response.Token };
     }

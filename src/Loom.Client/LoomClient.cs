@@ -44,7 +44,7 @@ public sealed class LoomClient : ILoomStore
         }
 
         Credentials credentials = new(options.Token, options.User, options.Password);
-        calls = new CallerCalls(new ClientCore(new ClientSettings(options)), credentials, isView: false);
+        calls = new CallerCalls(new SharedClientState(new ClientSettings(options)), credentials, isView: false);
     }
 
     /// <summary>Creates a client for these servers, with the default options. It connects at its first call.</summary>
@@ -68,27 +68,27 @@ public sealed class LoomClient : ILoomStore
     public ILoomAuth Auth => field ??= new ClientAuth(calls);
 
     /// <inheritdoc/>
-    public TimeProvider Time => calls.Core.Time;
+    public TimeProvider Time => calls.Shared.Time;
 
     /// <inheritdoc/>
-    public JsonSerializerOptions? JsonOptions => calls.Core.Settings.JsonOptions;
+    public JsonSerializerOptions? JsonOptions => calls.Shared.Settings.JsonOptions;
 
     /// <summary>Gives tests, and callers of the server's other gRPC services, access to this client's calls.</summary>
     internal CallerCalls Calls => calls;
 
-    object ILoomStore.Shared => calls.Core;
+    object ILoomStore.Shared => calls.Shared;
 
-    StoreHistory ILoomStore.History => calls.Core.Servers.History;
+    StoreHistory ILoomStore.History => calls.Shared.Servers.History;
 
     long ILoomStore.ClusterTime => 0;
 
     bool ILoomStore.IsView => calls.IsView;
 
-    Meter? ILoomStore.Meter => calls.Core.Meter;
+    Meter? ILoomStore.Meter => calls.Shared.Meter;
 
-    DroppedErrors ILoomStore.DroppedErrors => calls.Core.Settings.DroppedErrors;
+    DroppedErrors ILoomStore.DroppedErrors => calls.Shared.Settings.DroppedErrors;
 
-    SlowQueries ILoomStore.SlowQueries => calls.Core.SlowQueries;
+    SlowQueries ILoomStore.SlowQueries => calls.Shared.SlowQueries;
 
     ILoomStore ILoomKeys.Unfenced => this;
 
@@ -287,7 +287,7 @@ public sealed class LoomClient : ILoomStore
             Revision = call.See(response.Revision),
             Epoch = response.Epoch,
             ClusterTime = TimeSpan.FromMicroseconds(response.ClusterMicroseconds),
-            Datacenter = calls.Core.Settings.Datacenter ?? "",
+            Datacenter = calls.Shared.Settings.Datacenter ?? "",
             HasQuorum = response.HasQuorum,
             IsPausedAfterRestore = response.PausedAfterRestore,
             QuotaBytes = response.QuotaBytes,
@@ -368,13 +368,13 @@ public sealed class LoomClient : ILoomStore
         // Send an invalid token rather than none. Without one, the call would have the rights of the client's
         // certificate.
         string token = identity.Token is { } text && ClientSettings.IsToken(text) ? text : "none";
-        return new LoomClient(new CallerCalls(calls.Core, new Credentials(token), isView: true));
+        return new LoomClient(new CallerCalls(calls.Shared, new Credentials(token), isView: true));
     }
 
     /// <summary>
     /// Closes the connections. Calls and watches that are under way fail with the error code Stopped.
     /// </summary>
-    public ValueTask DisposeAsync() => calls.IsView ? ValueTask.CompletedTask : calls.Core.DisposeAsync();
+    public ValueTask DisposeAsync() => calls.IsView ? ValueTask.CompletedTask : calls.Shared.DisposeAsync();
 
     // A client does not learn when rights change, so it reports 0 for them. The server still checks each write.
     async ValueTask<TimeSpan> ILoomStore.AskPaceAsync(CancellationToken cancellationToken)
@@ -400,7 +400,7 @@ public sealed class LoomClient : ILoomStore
         }
     }
 
-    private ResumingWatch Watch(WatchRequest request) => new(calls.Core, calls.Credentials, request);
+    private ResumingWatch Watch(WatchRequest request) => new(calls.Shared, calls.Credentials, request);
 
     private async IAsyncEnumerable<WatchBatch> WatchAfterAsync(
         Task<Revision> now,

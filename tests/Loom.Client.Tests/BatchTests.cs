@@ -51,13 +51,13 @@ internal sealed class BatchTests
     [Test]
     public async Task A_hundred_calls_take_two_requests_and_each_has_its_own_result()
     {
-        string? position = client.Calls.Core.Servers.History.Position;
+        string? position = client.Calls.Shared.Servers.History.Position;
 
         Revision[] revisions = await Task.WhenAll(Start(100, i => client.PutAsync(Key(i), Bytes($"{i}"))));
 
         Assert.That(Requests, Is.EqualTo(2));
-        Assert.That(client.Calls.Core.Seen.Number, Is.EqualTo(revisions.Max().Number));
-        Assert.That(client.Calls.Core.Servers.History.Position, Is.Not.EqualTo(position));
+        Assert.That(client.Calls.Shared.Seen.Number, Is.EqualTo(revisions.Max().Number));
+        Assert.That(client.Calls.Shared.Servers.History.Position, Is.Not.EqualTo(position));
 
         KeyValue?[] pairs = await Task.WhenAll(Start(100, i => client.GetAsync(Key(i)).AsTask()));
 
@@ -71,7 +71,7 @@ internal sealed class BatchTests
     [Test]
     public async Task A_lone_caller_waits_for_no_batch()
     {
-        client.Calls.Core.Runner.Batcher.Schedule = _ => throw new InvalidOperationException("A batch was begun.");
+        client.Calls.Shared.Runner.Batcher.Schedule = _ => throw new InvalidOperationException("A batch was begun.");
 
         await client.PutAsync(name, "second");
 
@@ -175,7 +175,7 @@ internal sealed class BatchTests
     [Test]
     public async Task No_call_of_a_batch_is_served_if_the_cluster_has_lost_what_the_client_has_seen()
     {
-        ClientHistory history = client.Calls.Core.Servers.History;
+        ClientHistory history = client.Calls.Shared.Servers.History;
         history.Reach(history.Position![..history.Position!.LastIndexOf('.')] + ".ffffffffff");
 
         Task<Revision>[] puts = Start(3, i => client.PutAsync(Key(i), Bytes("1")));
@@ -275,7 +275,7 @@ internal sealed class BatchTests
         )
         {
             await Assert.ThatAsync(
-                () => SendAsync(client.Calls.Core.Servers.Server!.Data, calls),
+                () => SendAsync(client.Calls.Shared.Servers.Server!.Data, calls),
                 Throws.InstanceOf<RpcException>().With.Property("StatusCode").EqualTo(StatusCode.InvalidArgument)
             );
         }

@@ -16,10 +16,10 @@ internal sealed class ConnectionTests
         byte[] key = NewKey();
         await using LoomClient client = SharedServers.Observer.Connect();
         Revision written = await client.PutAsync(key, Bytes("old"));
-        Assert.That(client.Calls.Core.Seen.Number, Is.EqualTo(written.Number));
+        Assert.That(client.Calls.Shared.Seen.Number, Is.EqualTo(written.Number));
 
         // As if another server, which is ahead of this one, had shown the next revision.
-        client.Calls.Core.Seen.Raise(written.Number + 1);
+        client.Calls.Shared.Seen.Raise(written.Number + 1);
         ValueTask<RangeResult> read = client.RangeAsync(KeyRange.Single(key), ReadConsistency.Local);
         await client.Auth.RequireUserAsync();
         await SharedServers.Follower.Store.PutAsync(key, Bytes("new"));
@@ -34,7 +34,7 @@ internal sealed class ConnectionTests
         await client.GetAsync(NewKey());
 
         // As if a response of another cluster, which the client had called first, arrived late.
-        client.Calls.Core.Servers.History.Reach("1.1.1.1");
+        client.Calls.Shared.Servers.History.Reach("1.1.1.1");
 
         await Assert.ThatAsync(async () => await client.GetAsync(NewKey()), ErrorCode.IsThrown(LoomErrorCode.NewEpoch));
     }
@@ -53,7 +53,7 @@ internal sealed class ConnectionTests
         Task<List<WatchEvent>> events = FirstAsync(Events(client.WatchAsync(key, first)), 2);
         await home.Store.PutAsync(NewKey(), Bytes("other"));
         Revision later = await home.Store.PutAsync(NewKey(), Bytes("other"));
-        await Wait.UntilAsync(() => client.Calls.Core.Seen.Number >= later.Number);
+        await Wait.UntilAsync(() => client.Calls.Shared.Seen.Number >= later.Number);
         await home.Store.Maintenance.CompactAsync(later);
 
         relay.Break();
@@ -74,7 +74,7 @@ internal sealed class ConnectionTests
             Key = Google.Protobuf.ByteString.CopyFrom(key),
             StartRevision = first.Number,
         };
-        ResumingWatch watch = new(client.Calls.Core, client.Calls.Credentials, request);
+        ResumingWatch watch = new(client.Calls.Shared, client.Calls.Credentials, request);
         await using IAsyncEnumerator<WatchStep> steps = watch.FollowAsync(CancellationToken.None).GetAsyncEnumerator();
         Assert.That(await NextEventsAsync(), Is.EqualTo(["1"]));
 
@@ -141,7 +141,7 @@ internal sealed class ConnectionTests
         await using TestServer first = await new TestServer().StartAsync();
         int port = FreePorts.Take();
         await using LoomClient client = first.Connect(options => options.Endpoints = [$"127.0.0.1:{port}"]);
-        Connections.ServerChoice servers = client.Calls.Core.Servers;
+        Connections.ServerChoice servers = client.Calls.Shared.Servers;
         using (new Relay(first.Endpoint, port))
         {
             servers.Start();
@@ -240,9 +240,9 @@ internal sealed class ConnectionTests
     /// <summary>A stall of the machine may end a greeting before its handshake does.</summary>
     private static Task<string> WhyNoServerAsync(LoomClient client)
     {
-        client.Calls.Core.Servers.Start();
+        client.Calls.Shared.Servers.Start();
         return Wait.UntilAsync(
-            () => Task.FromResult(client.Calls.Core.Servers.Failure?.Message ?? ""),
+            () => Task.FromResult(client.Calls.Shared.Servers.Failure?.Message ?? ""),
             why => why != "" && !why.Contains("in time", StringComparison.Ordinal)
         );
     }

@@ -42,7 +42,7 @@ internal sealed class FailoverTests
         await using (LoomClient probe = new(options))
         {
             await probe.GetInfoAsync();
-            await Wait.UntilAsync(() => probe.Calls.Core.Servers.Server?.Members.Count == 3);
+            await Wait.UntilAsync(() => probe.Calls.Shared.Servers.Server?.Members.Count == 3);
         }
 
         options.Datacenter = "west";

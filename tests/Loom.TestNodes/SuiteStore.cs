@@ -151,7 +151,7 @@ internal sealed class SuiteStore : IAsyncDisposable
 
         // A busy machine must not cause a retry, whose result would lack the values that a test compares.
         TimeSpan? pingTimeout = run.Role == StoreRole.ClientWithLosses ? null : Wait.Timeout;
-        ClientCore core = new(new ClientSettings(own) { TestTime = clock, TestPingTimeout = pingTimeout });
+        SharedClientState core = new(new ClientSettings(own) { TestTime = clock, TestPingTimeout = pingTimeout });
         LoomClient client = new(new CallerCalls(core, new Credentials(null, null, null), isView: false));
         stores.Enqueue(client);
         return client;

@@ -10,14 +10,14 @@ namespace Loom.Client.Calls;
 /// Makes the reads, writes and other calls of one identity. It adds the identity's credentials, and keeps the client's
 /// newest seen revision up to date, so that later reads never go back.
 /// </summary>
-/// <param name="core">The state that all identities of the client share.</param>
+/// <param name="shared">The state that all identities of the client share.</param>
 /// <param name="credentials">The credentials of this identity.</param>
 /// <param name="isView">True for a view from <see cref="LoomClient.As"/>. A view does not own the client, so a call
 /// after the client was disposed of is not its caller's mistake, and throws no
 /// <see cref="ObjectDisposedException"/>.</param>
-internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool isView)
+internal sealed class CallerCalls(SharedClientState shared, Credentials credentials, bool isView)
 {
-    public ClientCore Core => core;
+    public SharedClientState Shared => shared;
 
     public Credentials Credentials => credentials;
 
@@ -44,7 +44,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
         TRequest request,
         Rpc<TRequest, TResponse> rpc
     )
-        where TRequest : IMessage => core.Runner.RunAsync(call, credentials, request, rpc);
+        where TRequest : IMessage => shared.Runner.RunAsync(call, credentials, request, rpc);
 
     /// <summary>
     /// Runs an administrative RPC, whose request is small. If <paramref name="timeout"/> is null, the client's request
@@ -56,8 +56,8 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
         TimeSpan? timeout,
         CancellationToken token
     ) =>
-        core.Runner.RunAsync(
-            core.Runner.Begin(kind, token, timeout),
+        shared.Runner.RunAsync(
+            shared.Runner.Begin(kind, token, timeout),
             credentials,
             (IMessage?)null,
             (server, _, options) => rpc(server, options)
@@ -67,13 +67,13 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
     public ClientCall Begin(CallKind kind, CancellationToken token)
     {
         ThrowIfDisposed();
-        return core.Runner.Begin(kind, token);
+        return shared.Runner.Begin(kind, token);
     }
 
     public ValueTask<WriteResponse> WriteAsync(StoreWrite write, CancellationToken token) =>
-        core.Settings.IsForCommand
+        shared.Settings.IsForCommand
             ? WriteWithoutSessionAsync(Begin(CallKind.PlainWrite, token), write)
-            : core.Writes.WriteAsync(Begin(CallKind.SessionWrite, token), write, credentials);
+            : shared.Writes.WriteAsync(Begin(CallKind.SessionWrite, token), write, credentials);
 
     public async ValueTask<ReadResponse> ReadAsync(
         ReadRequest request,
@@ -81,7 +81,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
         CancellationToken token
     )
     {
-        await core.Seen.WatchesBegun.WaitAsync(token).ConfigureAwait(false);
+        await shared.Seen.WatchesBegun.WaitAsync(token).ConfigureAwait(false);
         return await ReadNowAsync(Begin(CallKind.Read, token), request, consistency).ConfigureAwait(false);
     }
 
@@ -92,7 +92,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
     public Task<Revision> BeginWatchAsync(CancellationToken token)
     {
         Task<Revision> now = AskAsync();
-        core.Seen.HoldUntil(now);
+        shared.Seen.HoldUntil(now);
         return now;
 
         async Task<Revision> AskAsync() =>
@@ -105,7 +105,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
 
     public void ThrowIfDisposed()
     {
-        if (core.Servers.IsClosed && !isView)
+        if (shared.Servers.IsClosed && !isView)
         {
             throw new ObjectDisposedException(
                 "LoomClient",
@@ -116,7 +116,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
 
     private async ValueTask<WriteResponse> WriteWithoutSessionAsync(ClientCall call, StoreWrite write)
     {
-        WriteResponse response = await core
+        WriteResponse response = await shared
             .Runner.RunAsync(call, credentials, new WriteRequest { Write = write }, static (server, sent, options) =>
                 server.Data.WriteAsync(sent, options)
             )
@@ -150,7 +150,7 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
             );
         }
 
-        ReadResponse response = await core
+        ReadResponse response = await shared
             .Runner.RunAsync(call, credentials, request, static (server, sent, options) =>
                 server.Data.ReadAsync(sent, options)
             )

@@ -10,17 +10,17 @@ namespace Loom.Client.Calls;
 /// <remarks>Each message says through which revision the watch is complete, and the stream at the next server resumes
 /// from there. While there is no server the watch waits, as it does on a replica. It ends when the client ends,
 /// because after a restore the same revisions may name other events (rule H2).</remarks>
-/// <param name="core">The shared state of the client.</param>
+/// <param name="shared">The shared state of the client.</param>
 /// <param name="caller">The credentials of the watcher.</param>
 /// <param name="request">What to watch. It must have a start revision.</param>
-internal sealed class ResumingWatch(ClientCore core, Credentials caller, WatchRequest request)
+internal sealed class ResumingWatch(SharedClientState shared, Credentials caller, WatchRequest request)
 {
     private const int MaxLogins = 3;
 
-    private readonly CallRunner runner = core.Runner;
+    private readonly CallRunner runner = shared.Runner;
     private long next = request.StartRevision;
 
-    private ClientHistory History => core.Servers.History;
+    private ClientHistory History => shared.Servers.History;
 
     /// <summary>
     /// If true, the watch refuses to start exactly at the compacted revision, and a stream ends when its server has no

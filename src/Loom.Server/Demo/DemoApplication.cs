@@ -43,7 +43,7 @@ internal sealed class DemoApplication : IAsyncDisposable
 
     /// <summary>The name of the node that the client calls now. It is empty while the client looks for one.</summary>
     public string Server =>
-        client.Calls.Core.Servers.Server is { Url: var url }
+        client.Calls.Shared.Servers.Server is { Url: var url }
             ? cluster.Nodes.FirstOrDefault(node => new Uri(node.Endpoint) == url)?.Name ?? ""
             : "";
 

@@ -38,14 +38,14 @@ internal static class Steps
     /// </summary>
     public static T Together<T>(LoomClient client, Func<T> start)
     {
-        CallBatcher batcher = client.Calls.Core.Runner.Batcher;
+        CallBatcher batcher = client.Calls.Shared.Runner.Batcher;
         Action<Action> usual = batcher.Schedule;
         List<Action> sends = [];
         batcher.Schedule = sends.Add;
         try
         {
             // Without another call under way, the first call would go alone.
-            using ServerConnection.Waiter other = client.Calls.Core.Servers.Server!.Wait(requestBytes: 0);
+            using ServerConnection.Waiter other = client.Calls.Shared.Servers.Server!.Wait(requestBytes: 0);
             return start();
         }
         finally
@@ -59,6 +59,6 @@ internal static class Steps
     public static async Task<string> DatacenterOfServerAsync(LoomClient client)
     {
         await client.GetInfoAsync();
-        return client.Calls.Core.Servers.Server?.Hello.Datacenter ?? "";
+        return client.Calls.Shared.Servers.Server?.Hello.Datacenter ?? "";
     }
 }

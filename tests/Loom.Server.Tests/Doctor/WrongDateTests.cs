@@ -122,6 +122,8 @@ internal sealed class WrongDateTests
                 () => AgreedDate.SystemDate() + (daysAhead * TimeSpan.TicksPerDay)
             ),
         };
-        return new LoomClient(new CallerCalls(new ClientCore(settings), new Credentials(token: null), isView: false));
+        return new LoomClient(
+            new CallerCalls(new SharedClientState(settings), new Credentials(token: null), isView: false)
+        );
     }
 }

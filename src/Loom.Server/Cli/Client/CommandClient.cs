@@ -16,7 +16,7 @@ internal sealed class CommandClient : IAsyncDisposable
     /// <summary>How long a long-running command looks for a member, unless the user says otherwise.</summary>
     public static readonly TimeSpan DefaultRetryFor = TimeSpan.FromMinutes(5);
 
-    private readonly ClientCore core;
+    private readonly SharedClientState shared;
     private readonly Credentials credentials;
     private readonly LoomClient store;
     private readonly CancellationToken interrupted;
@@ -39,9 +39,11 @@ internal sealed class CommandClient : IAsyncDisposable
             FollowMembers = false,
             RequestTimeout = timeout,
         };
-        core = new ClientCore(new ClientSettings(options) { IsForCommand = true, Handshakes = tls.Handshakes });
-        core.Runner.MayRetry = false;
-        store = new LoomClient(new CallerCalls(core, credentials, isView: false));
+        shared = new SharedClientState(
+            new ClientSettings(options) { IsForCommand = true, Handshakes = tls.Handshakes }
+        );
+        shared.Runner.MayRetry = false;
+        store = new LoomClient(new CallerCalls(shared, credentials, isView: false));
     }
 
     /// <summary>The endpoints, as the user wrote them.</summary>
@@ -50,7 +52,7 @@ internal sealed class CommandClient : IAsyncDisposable
     public ClientTls Tls { get; }
 
     /// <summary>How long one call may take: <c>--timeout</c>.</summary>
-    public TimeSpan Timeout => core.Settings.RequestTimeout;
+    public TimeSpan Timeout => shared.Settings.RequestTimeout;
 
     /// <summary>The endpoint that was called last.</summary>
     public string? LastEndpoint { get; private set; }
@@ -59,7 +61,7 @@ internal sealed class CommandClient : IAsyncDisposable
     /// The reason why the last search found no server. It is null if there is a server, or the first search is still
     /// running.
     /// </summary>
-    public LoomException? NoServer => core.Servers is { Server: null } servers ? servers.Failure : null;
+    public LoomException? NoServer => shared.Servers is { Server: null } servers ? servers.Failure : null;
 
     /// <summary>Creates a client of the same user for other endpoints. The caller disposes of it.</summary>
     public CommandClient At(
@@ -145,8 +147,8 @@ internal sealed class CommandClient : IAsyncDisposable
         where T : class =>
         ReadAsync(async _ =>
         {
-            ClientCall call = core.Runner.Begin(CallKind.Read, interrupted);
-            (ServerConnection server, Metadata headers) = await core.Runner.PrepareAsync(call, credentials);
+            ClientCall call = shared.Runner.Begin(CallKind.Read, interrupted);
+            (ServerConnection server, Metadata headers) = await shared.Runner.PrepareAsync(call, credentials);
             Use(server);
             return new ResponseStream<T>(
                 this,
@@ -165,7 +167,7 @@ internal sealed class CommandClient : IAsyncDisposable
     public async Task<LoomClient> KeepTryingAsync(CancellationToken stop)
     {
         await ConnectAsync(stop);
-        core.Runner.MayRetry = true;
+        shared.Runner.MayRetry = true;
         return store;
     }
 
@@ -173,21 +175,21 @@ internal sealed class CommandClient : IAsyncDisposable
     /// Creates a watch that resumes at another member if its stream breaks. The query must have a start revision.
     /// </summary>
     public ResumingWatch Watch(WatchQuery query) =>
-        new(core, credentials, ClientTranslation.Request(query)) { IsStrict = true };
+        new(shared, credentials, ClientTranslation.Request(query)) { IsStrict = true };
 
     /// <summary>
     /// Records the server in <see cref="LastEndpoint"/> as the one that is being called, and returns its endpoint as
     /// the user wrote it.
     /// </summary>
     public string Use(ServerConnection server) =>
-        LastEndpoint = Endpoints[Array.IndexOf(core.Settings.Endpoints, server.Url)];
+        LastEndpoint = Endpoints[Array.IndexOf(shared.Settings.Endpoints, server.Url)];
 
     public CommandException Translate(LoomException error, bool write = false) =>
         NoServer is { } none && !(write && error.Outcome == WriteOutcome.Unknown)
             ? ConnectionFailure.Translate(none, Endpoints)
             : CallFailure.Translate(error, write, LastEndpoint ?? Endpoints[0]);
 
-    public ValueTask DisposeAsync() => core.DisposeAsync();
+    public ValueTask DisposeAsync() => shared.DisposeAsync();
 
     private async Task<T> RunAsync<T>(Func<LoomClient, Task<T>> work, bool write)
     {
@@ -224,10 +226,10 @@ internal sealed class CommandClient : IAsyncDisposable
     /// </summary>
     private async Task ConnectAsync(CancellationToken stop)
     {
-        core.Servers.Start();
-        for (Task changed = core.Servers.Changed; ; changed = core.Servers.Changed)
+        shared.Servers.Start();
+        for (Task changed = shared.Servers.Changed; ; changed = shared.Servers.Changed)
         {
-            if (core.Servers.Server is { } server)
+            if (shared.Servers.Server is { } server)
             {
                 Use(server);
             }

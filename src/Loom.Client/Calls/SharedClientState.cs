@@ -10,9 +10,9 @@ namespace Loom.Client.Calls;
 /// Holds what a client and all its views (<see cref="LoomClient.As"/>) share: the current server, the write session,
 /// and the newest revision that the client has seen.
 /// </summary>
-internal sealed class ClientCore : IAsyncDisposable
+internal sealed class SharedClientState : IAsyncDisposable
 {
-    public ClientCore(ClientSettings settings)
+    public SharedClientState(ClientSettings settings)
     {
         Settings = settings;
         Time = settings.TestTime ?? new StoreTime(() => settings.Date);
