@@ -47,7 +47,7 @@ public sealed partial class LoomTestStore
     /// <param name="services">The services of a host, which need not have started.</param>
     /// <param name="options">What the check cannot see, such as that a service only reads a map. It may be null.</param>
     /// <param name="cancellationToken">Stops the reading of the file.</param>
-    /// <inheritdoc cref="CheckShapesAsync(string, IEnumerable{ILoomMap}, ShapeCheckOptions, CancellationToken)"/>
+    /// <inheritdoc cref="CheckShapesAsync(string, IEnumerable{ILoomMap}, ShapeCheckOptions, CancellationToken)" path="/returns|/exception"/>
     public static Task<ShapeReport> CheckShapesAsync(
         string path,
         IServiceProvider services,

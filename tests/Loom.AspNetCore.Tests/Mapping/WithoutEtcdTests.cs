@@ -78,6 +78,28 @@ internal sealed class WithoutEtcdTests
     }
 
     [Test]
+    [Category(Tier.Full)]
+    public async Task A_single_member_can_grow_after_the_advice_for_an_application()
+    {
+        using ClusterLayout layout = new(["a"]);
+        string directory = $"Loom:DataDirectory={layout.DirectoryOf("a")}";
+        string[] add = ["member", "add", "b", "--peer-urls", $"http://127.0.0.1:{FreePorts.Take()}"];
+        string advice;
+        await using (WebMember alone = await StartAsync(new WebMember(directory)))
+        {
+            advice = (await CommandRun.OfAsync([.. add, "--endpoints", alone.Client])).Error;
+        }
+
+        string list = advice.Split("set Loom:InitialCluster to ")[1].Split("HOST:2380")[0];
+        await using WebMember reachable = await StartAsync(
+            new WebMember(directory, $"Loom:InitialCluster={list}127.0.0.1:{FreePorts.Take()}")
+        );
+        await reachable.LoomAsync(add);
+
+        Assert.That(reachable.Store.Cluster.Members, Has.Count.EqualTo(2));
+    }
+
+    [Test]
     public async Task Etcds_API_without_a_client_endpoint_is_refused_with_advice_that_works()
     {
         await using WebMember member = new();

@@ -95,7 +95,7 @@ internal sealed class RestoreCommandTests
         );
         string notes = dry.Error.Replace(
             "dry run, nothing was written",
-            "start it with: loom serve and the same options",
+            "start it with: loom serve and the same options. For an application, make this directory its DataDirectory",
             StringComparison.Ordinal
         );
         Assert.That((run.Code, run.Error), Is.EqualTo((0, notes)));

@@ -113,8 +113,8 @@ internal static class RestoreCommand
 
     private static string Next(LoomRestoreReport report) =>
         report.Configuration.Members.Count == 1
-            ? "note: start it with: loom serve and the same options"
-            : "note: restore the other members from the same file with the same options, then start all with: loom serve and the same options";
+            ? "note: start it with: loom serve and the same options. For an application, make this directory its DataDirectory"
+            : "note: restore the other members from the same file with the same options, then start all with: loom serve and the same options. For an application, make each directory its DataDirectory";
 
     public static void Write(DataWriter data, LoomRestoreReport report, bool dry) =>
         data.Facts(

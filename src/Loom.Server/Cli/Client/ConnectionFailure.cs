@@ -168,6 +168,6 @@ internal static class ConnectionFailure
     private static CommandException Ended(string endpoint) =>
         CommandException.Unreachable(
             $"{endpoint} ended the connection before it responded",
-            "name the port for clients, usually 2379, and not that for members; if it speaks TLS, write https:// before it; if it asks for a certificate, name one that its CA signed with --cert and --key"
+            "name the port for clients, usually 2379, and not that for members; an application has one only with AddClientEndpoint; if it speaks TLS, write https:// before it; if it asks for a certificate, name one that its CA signed with --cert and --key"
         );
 }
