@@ -282,7 +282,9 @@ internal sealed class SourceFollower
 
     private void Report(List<string> problems)
     {
-        problem = $"no member feeds this observer. {string.Join(" ", problems.Distinct().Take(8))}";
+        // Each member gives the same long advice to an observer that is ahead, and nothing else matters then.
+        string? ahead = problems.Find(one => one.Contains(ObserverVisits.Advice, StringComparison.Ordinal));
+        problem = $"no member feeds this observer. {ahead ?? string.Join(" ", problems.Distinct().Take(8))}";
         if (!Stopped.IsSet && !isTooLarge && problemLine.TryTake(context.Now()))
         {
             context.Log.LogWarning(RaftEvents.SourceLost, "This observer looks for a source: {Problem}", problem);

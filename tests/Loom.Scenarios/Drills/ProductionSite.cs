@@ -170,8 +170,8 @@ internal sealed class ProductionSite(S3Server s3, string prefix) : IDisposable
     public Task UntilObserverServesAsync() =>
         Cluster.UntilAsync(async () =>
         {
-            string status = await LoomAsync(null, "status", "--endpoints", observerEndpoint);
-            if (status.Contains("may have their only copy", StringComparison.Ordinal))
+            string read = await LoomAsync(null, "get", "any", "--endpoints", observerEndpoint);
+            if (read.Contains("may have their only copy", StringComparison.Ordinal))
             {
                 await LoomAsync(0, "backup", "save", SavedObserver, "--endpoints", observerEndpoint);
                 observer!.Restart();

@@ -64,9 +64,11 @@ internal sealed class Site : IAsyncDisposable
         );
     }
 
-    public async Task<bool> IsObserverAheadAsync() =>
-        (await CommandRun.OfAsync("status", "--endpoints", ObserverUrl)) is var run
-        && (run.Output + run.Error).Contains("may have their only copy", StringComparison.Ordinal);
+    public async Task<bool> IsObserverAheadAsync()
+    {
+        CommandRun read = await CommandRun.OfAsync("get", "any", "--endpoints", ObserverUrl);
+        return read.Error.Contains("may have their only copy", StringComparison.Ordinal);
+    }
 
     private WatchedProcess ServeObserver()
     {
