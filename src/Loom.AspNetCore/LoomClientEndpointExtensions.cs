@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Gives an embedded store an address for <c>loom</c>, <c>etcdctl</c> and other clients.</summary>
+/// <summary>Gives an embedded store an address for <c>loom</c>, Loom.Client and the dashboard.</summary>
 public static class LoomClientEndpointExtensions
 {
     /// <summary>

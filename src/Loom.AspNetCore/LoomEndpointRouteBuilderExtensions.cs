@@ -9,8 +9,8 @@ namespace Microsoft.AspNetCore.Builder;
 public static class LoomEndpointRouteBuilderExtensions
 {
     /// <summary>
-    /// Serves what a node serves: etcd's API as gRPC and JSON, the status for <c>loom</c>, <c>/metrics</c> and the
-    /// probes. It also serves the dashboard at <c>/loom</c> (<see cref="Loom.AspNetCore.LoomDashboardOptions"/>). The
+    /// Serves the API that <c>loom</c> and Loom.Client call, <c>/metrics</c>, the probes, and the dashboard at
+    /// <c>/loom</c> (<see cref="Loom.AspNetCore.LoomDashboardOptions"/>). The package Loom.Etcd adds etcd's API. The
     /// routes exist only on connections to the endpoint of <c>AddClientEndpoint</c>, where they come before the
     /// application's. Other machines are served only with TLS and a check of the caller, such as the store's users,
     /// unless <see cref="LoomOptions.TrustedNetwork"/> is set.

@@ -22,7 +22,8 @@ namespace Loom;
 /// <para>A write is applied once, even when the client retries it at another server. Each read, even a local one, sees
 /// all that the client has written or read before.</para>
 /// <para>When its cluster is restored, the client ends for good: its watches, locks and calls fail with NewEpoch, and
-/// you must create a new client. A call fails with NoQuorum if no server is reached within <see cref="LoomClientOptions.RequestTimeout"/>.</para>
+/// you must create a new client. A call fails with NoQuorum if no server is reached within
+/// <see cref="LoomClientOptions.RequestTimeout"/>.</para>
 /// <para>To administer the cluster, use a replica (<c>ILoomReplica</c>) or the command <c>loom</c>.</para>
 /// </remarks>
 public sealed class LoomClient : ILoomStore

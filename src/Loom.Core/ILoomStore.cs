@@ -115,7 +115,8 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// <see cref="LoomErrorCode.WatchLost"/>, what was delivered may have been wrong. After
     /// <see cref="LoomErrorCode.Stopped"/> or <see cref="LoomErrorCode.MemberFailed"/>, resume on another
     /// member. After <see cref="LoomErrorCode.NewEpoch"/>, the cluster was restored and this store has ended.</para>
-    /// <para>A replica that is cut off delivers nothing until it is back. Set <see cref="WatchQuery.IncludeProgress"/>
+    /// <para>A replica that has no data yet, such as a new observer, starts the watch when it has some. A replica that is
+    /// cut off delivers nothing until it is back. Set <see cref="WatchQuery.IncludeProgress"/>
     /// to tell that from a quiet range.</para>
     /// </remarks>
     /// <exception cref="LoomException">Thrown at once if the query can never work, or this member serves no

@@ -11,6 +11,15 @@ namespace Loom;
 // Watches deliver the changes that this replica applies.
 public sealed partial class LoomStore
 {
+    private static readonly TimeSpan DataPollInterval = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>
+    /// Whether a watch must wait until this replica has data. Only the embedding process waits, because a remote caller
+    /// can go to another member. A replica that has failed or ended will get none.
+    /// </summary>
+    private bool WaitsForData =>
+        Access.Trusts && Replica.Machine is { IsAwaited: true, History.HasEnded: false } && Status.Raft.Failure is null;
+
     /// <inheritdoc/>
     public IAsyncEnumerable<WatchBatch> WatchAsync(
         KeyRange range,
@@ -45,6 +54,11 @@ public sealed partial class LoomStore
         if (!isOpen)
         {
             return ReadWhenOpenAsync(query, share, cancellationToken);
+        }
+
+        if (WaitsForData)
+        {
+            return ReadWithDataAsync(query, share, Replica.Machine.Revision, cancellationToken);
         }
 
         // Fix the start now, so that the watch has every change after this call, however late its reader starts.
@@ -82,9 +96,33 @@ public sealed partial class LoomStore
     )
     {
         await Access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
-        Revision from = query.From.Number > 0 ? query.From : new(Access.Awaited.FirstRevision + 1);
-        IAsyncEnumerable<WatchBatch> batches = WatchAsync(query with { From = from }, share, cancellationToken);
+        IAsyncEnumerable<WatchBatch> batches = ReadWithDataAsync(query, share, Access.Awaited.FirstRevision, cancellationToken);
         await foreach (WatchBatch batch in batches.ConfigureAwait(false))
+        {
+            yield return batch;
+        }
+    }
+
+    /// <summary>
+    /// Reads a watch that may have been called before the replica had data, as on an observer that has just started. By
+    /// default it gets all changes after <paramref name="before"/>, except those that came in the first copy of the data.
+    /// </summary>
+    private async IAsyncEnumerable<WatchBatch> ReadWithDataAsync(
+        WatchQuery query,
+        WatchShare? share,
+        long before,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        while (WaitsForData)
+        {
+            Access.ThrowIfClosed();
+            await Task.Delay(DataPollInterval, cancellationToken).ConfigureAwait(false);
+        }
+
+        Revision first = new(Math.Max(before, Replica.Machine.FirstInstalledRevision) + 1);
+        WatchQuery fixedStart = query.From.Number > 0 ? query : query with { From = first };
+        await foreach (WatchBatch batch in WatchAsync(fixedStart, share, cancellationToken).ConfigureAwait(false))
         {
             yield return batch;
         }

@@ -75,7 +75,7 @@ internal sealed class DashboardGuard(ILoomReplica store, IReadOnlyCollection<str
         {
             throw new DashboardRefusal(
                 StatusCodes.Status403Forbidden,
-                "Only the page at /loom may make this call. Nothing was changed. Programs use etcd's API."
+                "Only the page at /loom may make this call. Nothing was changed. Programs use Loom.Client, or the command loom."
             );
         }
     }

@@ -6,7 +6,7 @@ using Loom.AspNetCore.Calls.Admission;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// Logs a user of the dashboard in. The user gets the same token as any client of etcd's API. Without a quorum, the
+/// Logs a user of the dashboard in. The user gets the same token as any other client. Without a quorum, the
 /// token is valid only on this member.
 /// </summary>
 internal sealed class DashboardLogin(Logins logins)

@@ -78,6 +78,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
                     response = batched.Response;
                     if (await batched.Response.WaitAsync(call.Left, call.Token).ConfigureAwait(false) is { } shared)
                     {
+                        call.ThrowIfEndedMeanwhile();
                         return (TResponse)shared;
                     }
 
@@ -89,6 +90,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
                 response = attempt.ResponseAsync;
                 TResponse result = await attempt.ResponseAsync.WaitAsync(call.Left, call.Token).ConfigureAwait(false);
                 call.History.Reach(attempt.GetTrailers().GetValue(CallMetadata.Position));
+                call.ThrowIfEndedMeanwhile();
                 return result;
             }
             catch (Exception exception) when (exception is TimeoutException or OperationCanceledException)

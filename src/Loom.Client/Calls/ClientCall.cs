@@ -149,6 +149,18 @@ internal sealed class ClientCall(CallKind kind, ClientHistory history, TimeSpan 
         }
     }
 
+    /// <summary>
+    /// Withholds a response that has arrived after the client has ended, because it may be of another cluster than the
+    /// earlier ones. A write was then applied, but perhaps in a cluster that is gone.
+    /// </summary>
+    public void ThrowIfEndedMeanwhile()
+    {
+        if (history.HasEnded)
+        {
+            throw kind == CallKind.Read ? history.Refusal() : history.WriteInDoubt();
+        }
+    }
+
     public OperationCanceledException Cancelled() =>
         new(
             IsInDoubt ? "The call was cancelled; the write may still be applied."

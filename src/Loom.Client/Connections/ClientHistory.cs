@@ -25,8 +25,8 @@ internal sealed class ClientHistory : StoreHistory
     /// Records the Raft log position that a server has sent with a response, if it is newer than
     /// <see cref="Position"/>.
     /// </summary>
-    /// <param name="told">The position, which starts with its cluster and ends with the index of its entry. It is null or empty if the server sent
-    /// none.</param>
+    /// <param name="told">The position, which starts with its cluster and ends with the index of its entry. It is null
+    /// or empty if the server sent none.</param>
     public void Reach(string? told)
     {
         if (

@@ -43,6 +43,9 @@ internal sealed class RestartAfterRestore(ILoomStore store, IServiceProvider ser
         }
 
         failure = store.History.Refusal();
+
+        // Many applications catch what app.Run() throws. A supervisor may restart only a process that has failed.
+        Environment.ExitCode = 1;
         await WaitWhileLastCopyIsHereAsync(stoppingToken).ConfigureAwait(false);
         log.LogCritical(
             StoreEvents.StoreEnded,
@@ -61,7 +64,7 @@ internal sealed class RestartAfterRestore(ILoomStore store, IServiceProvider ser
         {
             log.LogCritical(
                 StoreEvents.RestartPostponed,
-                "{Reason}. The store has ended, but the host stays up, because an observer in it may have the only copy of some writes. Save that copy (ILoomMaintenance.OpenBackupAsync), and restart the process",
+                "{Reason}. The store has ended, but Loom does not stop the host, because an observer in it may have the only copy of some writes, which any stop deletes. Save that copy (ILoomMaintenance.OpenBackupAsync), and restart the process",
                 store.History.Reason
             );
         }

@@ -5,8 +5,8 @@ namespace Loom.Etcd.Translation;
 
 /// <summary>Translates the store's errors into etcd's gRPC errors.</summary>
 /// <remarks>The code and the exact text of an error are part of etcd's API, because clients compare the text. So each
-/// is written once, here. The trailers also carry Loom's own message, which <c>loom</c> prints: what happened, what is
-/// known of the write, and what to do.</remarks>
+/// is written once, here. The trailers also carry Loom's own message: what happened, what is known of the
+/// write, and what to do.</remarks>
 internal static class EtcdError
 {
     public const string NoLeader = "etcdserver: no leader";

@@ -486,6 +486,7 @@ internal sealed class CallerAccess
             KnownToken? token = null;
             if (identity.Statement is { } stated)
             {
+                // A token from the future is one of another cluster with the same key, and would outlive passwords.
                 token = stated.Revision <= auth.Revision ? stated : null;
             }
             else if (identity.TokenIndex > 0)

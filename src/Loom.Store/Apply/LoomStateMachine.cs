@@ -147,6 +147,16 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         private set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>
+    /// The revision of the snapshot that gave this replica its data while it had none, or 0 if there was no such
+    /// snapshot. It is set before readers see that data. Any thread may read it.
+    /// </summary>
+    public long FirstInstalledRevision
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The work of the last command, as its meter has counted it. Read it between two batches.</summary>
     public long LastWork => applied.Batch.Meter.Used;
 
@@ -495,6 +505,11 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         using (writer.Enter())
         {
             Trimming.EndCaptures(StateReplaced);
+            if (IsAwaited)
+            {
+                FirstInstalledRevision = next.Header.State.Revision;
+            }
+
             Hold(new AppliedState(next));
             LastWriteIndex = installation.At.Index;
             Audit?.Jump(installation.At.Index, GapReason.Snapshot);

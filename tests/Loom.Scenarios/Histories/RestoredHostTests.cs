@@ -50,6 +50,7 @@ public sealed class RestoredHostTests
         await site.Cluster.ServeAsync();
 
         await Assert.ThatAsync(() => first.WaitAsync(Wait.Timeout), ErrorCode.IsThrown(LoomErrorCode.NewEpoch));
+        Assert.That(Environment.ExitCode, Is.EqualTo(1), "for an application that catches what Run throws");
         Assert.That(runs, Is.SupersetOf(["lead of 0 ended", "job of 0 ended", "the claim of 0 was refused"]));
         other = await site.ConnectAsync();
         Assert.That(await other.GetAsync("by-claim"), Is.Null);
@@ -82,6 +83,9 @@ public sealed class RestoredHostTests
         await Wait.UntilAsync(() => configuration["level"] == "new");
         await second.StopAsync();
     }
+
+    [OneTimeTearDown]
+    public void ResetExitCode() => Environment.ExitCode = 0;
 
     [Test]
     [Category(Tier.Full)]

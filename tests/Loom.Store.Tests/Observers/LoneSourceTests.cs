@@ -58,6 +58,34 @@ internal sealed class LoneSourceTests : IDisposable
         Assert.That(await observer.Auth.RequireUserAsync(), Is.Null);
     }
 
+    [Test]
+    public async Task AWatchOfAnObserverWithoutAStateHasEachChangeAfterItsFirstCopy()
+    {
+        await using (LoomStore earlier = await OpenMemberAsync("disk"))
+        {
+            await earlier.PutAsync("key", "in the copy");
+        }
+
+        await using LoomStore observer = await OpenObserverAsync();
+        await using IAsyncEnumerator<WatchBatch> waiting = observer.WatchAsync(KeyRange.All).GetAsyncEnumerator();
+        Task<bool> moved = waiting.MoveNextAsync().AsTask();
+        await using IAsyncEnumerator<WatchBatch> readLater = observer.WatchAsync(KeyRange.All).GetAsyncEnumerator();
+
+        await using LoomStore member = await OpenMemberAsync("disk");
+        await RetryAsync(async () => await observer.ReadBarrierAsync());
+        Revision first = await member.PutAsync("key", "first");
+        await member.PutAsync("key", "second");
+        await observer.ReadBarrierAsync();
+        await moved.WaitAsync(Wait.Timeout);
+        await readLater.MoveNextAsync().AsTask().WaitAsync(Wait.Timeout);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(waiting.Current.Events[0].KeyValue.ModRevision, Is.EqualTo(first));
+            Assert.That(readLater.Current.Events[0].KeyValue.ModRevision, Is.EqualTo(first));
+        }
+    }
+
     private Task<LoomStore> OpenMemberAsync(string directory) =>
         LoomStore.OpenAsync(
             new LoomOptions

@@ -222,7 +222,7 @@ internal static class ErrorTable
             LoomErrorCode.ClusterMismatch,
             "other cluster",
             "The client's servers are now in another cluster, which was not restored from the client's. It may be empty.",
-            "Restore the client's cluster: docs/operate/restore.md. The client then goes on by itself. If the other cluster is the right one, restart the client."
+            "Restore the client's cluster: docs/operate/restore.md. The client then ends, and works again after a restart. If the other cluster is the right one, restart the client."
         ),
         .. AuthErrorTable.All,
         new(
