@@ -91,9 +91,9 @@ internal interface IRaftNode : IAsyncDisposable
 
     /// <summary>
     /// The terms and the restores that have produced the state that readers see. It may be slightly ahead of that
-    /// state, and is null while an observer is switching to another history, as after a restore.
+    /// state.
     /// </summary>
-    Lineage? Lineage => Lineage.Empty;
+    Lineage Lineage => Lineage.Empty;
 
     /// <summary>Sends requests to other members for facts that are not in the log, and answers theirs.</summary>
     MemberRpc Rpc { get; }

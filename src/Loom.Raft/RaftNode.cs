@@ -174,7 +174,7 @@ public sealed class RaftNode : IRaftNode
     internal CommittedLog Committed => ((ReplicaHost)host).Committed;
 
     /// <inheritdoc/>
-    Lineage? IRaftNode.Lineage => host.Lineage;
+    Lineage IRaftNode.Lineage => host.Lineage;
 
     /// <summary>
     /// Proposes a payload, and completes when this replica has applied it, so the caller can read its own write here.

@@ -111,7 +111,7 @@ internal static class ReplicaExtensions
     }
 
     /// <inheritdoc cref="IRaftNode.Lineage"/>
-    public static Raft.Model.Lineage? Lineage(this ILoomReplica store) =>
+    public static Raft.Model.Lineage Lineage(this ILoomReplica store) =>
         store is LoomStore own ? own.Replica.Lineage : Raft.Model.Lineage.Empty;
 
     /// <inheritdoc cref="StoreReplica.Subscriptions"/>

@@ -38,7 +38,7 @@ internal sealed class DataService(
         HelloResponse hello = new()
         {
             ClusterId = raft.ClusterId,
-            CopyOf = store.Lineage()?.CopyOf ?? 0,
+            CopyOf = store.Lineage().CopyOf,
             Datacenter = status.Listed.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
             Ready = health.Refusal is null,
             ElectionTimeoutMs = (uint)electionTimeout.TotalMilliseconds,

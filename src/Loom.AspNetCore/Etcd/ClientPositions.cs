@@ -73,7 +73,7 @@ internal sealed class ClientPositions(ILoomReplica store)
 
     private Lineage Require(string cluster)
     {
-        Lineage own = store.Lineage() ?? throw Refusals.ToException(LoomErrorCode.NotInitialized);
+        Lineage own = store.Lineage();
         return
             ulong.TryParse(cluster, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
             && id == (own.Cluster == 0 ? store.Status.Raft.ClusterId : own.Cluster)

@@ -68,7 +68,7 @@ internal sealed class ObserverHost : RaftHost
 
     public override bool IsFormed => Board.Status.ClusterId != 0;
 
-    public override Lineage? Lineage => apply.Lineage;
+    public override Lineage Lineage => apply.Lineage;
 
     public override long FormedAt => Volatile.Read(ref openedAt);
 

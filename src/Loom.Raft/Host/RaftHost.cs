@@ -31,10 +31,8 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <summary>True once the replica has opened its state and takes calls.</summary>
     public abstract bool IsFormed { get; }
 
-    /// <summary>
-    /// The history to which the applied state belongs, or null while an observer is switching to another history.
-    /// </summary>
-    public abstract Lineage? Lineage { get; }
+    /// <summary>The history to which the applied state belongs.</summary>
+    public abstract Lineage Lineage { get; }
 
     /// <summary>The timings of recent entries. It is null until the cluster has formed, and on an observer.</summary>
     public virtual EntryHistory? History => null;

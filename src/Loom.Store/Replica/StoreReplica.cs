@@ -146,7 +146,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     public Func<ArchiveStatus>? ReadArchive { private get; set; }
 
     /// <inheritdoc cref="IRaftNode.Lineage"/>
-    public Raft.Model.Lineage? Lineage => node.Lineage;
+    public Raft.Model.Lineage Lineage => node.Lineage;
 
     /// <summary>
     /// Monitors the certificates of the peer port, and closes with the replica. It is null if that port has no TLS.
