@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Loom.Client;
 using Loom.Client.Calls;
-using Loom.Client.Connections;
 using Loom.Client.Options;
 using Loom.Client.Protos;
 using Loom.Client.Translation;

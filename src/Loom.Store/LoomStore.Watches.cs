@@ -96,7 +96,12 @@ public sealed partial class LoomStore
     )
     {
         await Access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
-        IAsyncEnumerable<WatchBatch> batches = ReadWithDataAsync(query, share, Access.Awaited.FirstRevision, cancellationToken);
+        IAsyncEnumerable<WatchBatch> batches = ReadWithDataAsync(
+            query,
+            share,
+            Access.Awaited.FirstRevision,
+            cancellationToken
+        );
         await foreach (WatchBatch batch in batches.ConfigureAwait(false))
         {
             yield return batch;

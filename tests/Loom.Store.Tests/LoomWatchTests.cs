@@ -1,10 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
-using Loom.Store.State;
 using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -5,7 +5,6 @@ using Grpc.Core.Interceptors;
 using Loom.AspNetCore.Calls.Admission;
 using Loom.AspNetCore.Counting;
 using Loom.Client.Translation;
-using Loom.Core.Model;
 
 namespace Loom.AspNetCore.Calls;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Grpc.Core;
 using Loom.Client.Translation;
-using Loom.Core.Model;
 using Loom.Raft.Model;
 using Microsoft.Extensions.Primitives;
 

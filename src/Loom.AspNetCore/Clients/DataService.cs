@@ -5,7 +5,6 @@ using Loom.AspNetCore.Calls.Admission;
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
-using Loom.Core.Model;
 using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Raft.Model;
@@ -54,7 +53,8 @@ internal sealed class DataService(
             hello.DateMicros = (store.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
         }
 
-        if (store.Lineage() is { } lineage && lineage.Cluster == raft.ClusterId)
+        Lineage lineage = store.Lineage();
+        if (lineage.Cluster == raft.ClusterId)
         {
             Relate(hello, lineage.Ancestry, AncestryOf(request));
         }

@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Loom.AspNetCore.Calls.Admission;
 using Loom.Client.Protos;
-using Loom.Core.Model;
 
 namespace Loom.AspNetCore.Clients;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using Loom.Platform;
 
 namespace Loom.AspNetCore.Health;
 

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Protos;
-using Loom.Core.Model;
 
 namespace Loom.Client.Calls;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using Google.Protobuf;
-using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Core.Model;
 

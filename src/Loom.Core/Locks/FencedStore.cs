@@ -1,5 +1,4 @@
 using Loom.Core.Locks;
-using Loom.Core.Model;
 using Loom.Core.Transactions;
 
 namespace Loom;

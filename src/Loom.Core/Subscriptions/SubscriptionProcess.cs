@@ -1,4 +1,3 @@
-using Loom.Core.Model;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Core.Subscriptions;

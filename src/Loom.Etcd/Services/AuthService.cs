@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Calls;
-using Loom.Client.Translation;
 using Loom.Etcd.Translation;
 using Wire = Loom.Etcd.Protos;
 

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Loom.Core.Model;
 using Loom.Core.Records;
 
 namespace Loom.Jobs;

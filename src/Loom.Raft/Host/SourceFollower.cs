@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using Loom.Platform;
 using Loom.Raft.Diagnostics;
-using Loom.Raft.Model;
 using Loom.Raft.Observers;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;

@@ -1,6 +1,5 @@
 using Loom.Platform;
 using Loom.Raft.Diagnostics;
-using Loom.Raft.Model;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Observers;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
-using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;

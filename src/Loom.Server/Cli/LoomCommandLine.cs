@@ -26,8 +26,9 @@ internal static class LoomCommandLine
         ["snapshot"] = "use: loom backup save, or: loom backup restore",
         ["move-leader"] = "use: loom member transfer-leadership",
         ["defrag"] = "a member frees its space by itself, after: loom compact",
-        ["elect"] = "use: loom lock, or etcdctl elect: a node speaks etcd's v3 API",
-        ["txn"] = "use etcdctl txn: a node speaks etcd's v3 API",
+        ["elect"] =
+            "use: loom lock, or etcdctl elect: a node speaks etcd's v3 API, and so does an application with Loom.Etcd",
+        ["txn"] = "use etcdctl txn: a node speaks etcd's v3 API, and so does an application with Loom.Etcd",
     };
 
     public static async Task<int> RunAsync(

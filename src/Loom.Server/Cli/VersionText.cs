@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
-using Loom.Etcd.Hosting;
 using Loom.Etcd.Services;
 using Loom.Platform;
 using Loom.Server.Cli.Shell;

@@ -1,4 +1,3 @@
-using Loom.Raft.Model;
 using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 

@@ -252,7 +252,7 @@ internal sealed class ClientCommandTests
     [TestCase("gte a", "error: unknown command 'gte'\nhint: did you mean get?\n")]
     [TestCase(
         "elect a --listen",
-        "error: unknown command 'elect'\nhint: use: loom lock, or etcdctl elect: a node speaks etcd's v3 API\n"
+        "error: unknown command 'elect'\nhint: use: loom lock, or etcdctl elect: a node speaks etcd's v3 API, and so does an application with Loom.Etcd\n"
     )]
     [TestCase("get a --prefx", "error: unknown option --prefx\nhint: did you mean --prefix?\n")]
     [TestCase(

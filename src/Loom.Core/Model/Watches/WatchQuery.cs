@@ -1,5 +1,3 @@
-using Loom.Core.Model;
-
 namespace Loom;
 
 /// <summary>Selects the changes that a watch delivers.</summary>

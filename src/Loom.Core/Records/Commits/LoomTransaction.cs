@@ -1,4 +1,3 @@
-using Loom.Core.Model;
 using Loom.Core.Records;
 using Loom.Core.Transactions;
 

@@ -1,5 +1,3 @@
-using Loom.Core.Model;
-
 namespace Loom.Jobs;
 
 /// <summary>

@@ -1,6 +1,5 @@
 using System.Runtime.ExceptionServices;
 using Loom.Core.Locks;
-using Loom.Core.Model;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Jobs;

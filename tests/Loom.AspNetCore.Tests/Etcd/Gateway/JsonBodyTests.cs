@@ -2,8 +2,8 @@ using System.IO.Pipelines;
 using System.Text;
 using Grpc.Core;
 using Loom.AspNetCore.Calls;
-using Loom.TestSupport;
 using Loom.Etcd.Gateway;
+using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd.Gateway;
 
