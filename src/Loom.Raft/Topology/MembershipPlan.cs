@@ -138,7 +138,7 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
         {
             return PlannedChange.Refused(
                 MembershipRefusal.BadPeerUrl,
-                $"{NameOf(unreachable)} has no peer URL, so other members cannot reach it; start it again with --initial-advertise-peer-urls http://HOST:2380. For an application, set Loom:InitialCluster to {unreachable.Name}@{unreachable.Datacenter}=http://HOST:2380"
+                $"{NameOf(unreachable)} has no peer URL, so other members cannot reach it; start it again with --initial-advertise-peer-urls http://HOST:2380 (LoomOptions.InitialCluster). For an application, set Loom:InitialCluster to {unreachable.Name}@{unreachable.Datacenter}=http://HOST:2380"
             );
         }
 
