@@ -146,7 +146,7 @@ public sealed class RestoredHostTests
         await site.Cluster.ServeAsync();
 
         await Wait.UntilAsync(() =>
-            log.Lines.Any(line => line.Contains("the host stays up", StringComparison.Ordinal))
+            log.Lines.Any(line => line.Contains("Loom does not stop the host", StringComparison.Ordinal))
         );
         HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
         _ = await Wait.UntilAsync(
