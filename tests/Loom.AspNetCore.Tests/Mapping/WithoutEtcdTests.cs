@@ -94,6 +94,9 @@ internal sealed class WithoutEtcdTests
         await using WebMember reachable = await StartAsync(
             new WebMember(directory, $"Loom:InitialCluster={list}127.0.0.1:{FreePorts.Take()}")
         );
+
+        // A member reports its address through the log, just after its start.
+        await Wait.UntilAsync(() => reachable.Store.Cluster.Members[0].PeerUrls.Count > 0);
         await reachable.LoomAsync(add);
 
         Assert.That(reachable.Store.Cluster.Members, Has.Count.EqualTo(2));

@@ -60,7 +60,9 @@ setup_lost() {
     loom backup key backup.key
     local name flags=(--backup-url s3://backups/prod --backup-key-file backup.key)
     for name in east1 west1 south1; do member $name "${flags[@]}"; done
-    spawn observer loom serve --observer --seeds http://10.0.1.1:2380,http://10.0.2.1:2380 --listen-client-urls http://10.0.2.9:2379
+    # The observer ends when it meets the restored cluster. This loop is its supervisor.
+    spawn observer sh -c 'until "$@"; do sleep 1; done' sh \
+        loom serve --observer --seeds http://10.0.1.1:2380,http://10.0.2.1:2380 --listen-client-urls http://10.0.2.9:2379
     ready 10.0.1.1 10.0.2.1 10.0.3.1 10.0.2.9
     eventually loom config set placement-goal two-datacenters --endpoints 10.0.1.1:2379
     eventually loom config set quota 8GiB --endpoints 10.0.1.1:2379
