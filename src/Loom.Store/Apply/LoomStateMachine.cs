@@ -148,8 +148,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     }
 
     /// <summary>
-    /// The revision of the snapshot that gave this replica its data while it had none, or 0 if there was no such
-    /// snapshot. It is set before readers see that data. Any thread may read it.
+    /// The revision of the first snapshot that gave this replica its data while it had none, or 0 if there was no
+    /// such snapshot. It is set before readers see that data. Any thread may read it.
     /// </summary>
     public long FirstInstalledRevision
     {
@@ -505,7 +505,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         using (writer.Enter())
         {
             Trimming.EndCaptures(StateReplaced);
-            if (IsAwaited)
+            // Only the first one counts. A watch that is read late must not skip the changes up to a later snapshot.
+            if (IsAwaited && FirstInstalledRevision == 0)
             {
                 FirstInstalledRevision = next.Header.State.Revision;
             }
