@@ -120,7 +120,8 @@ internal sealed class AuditedClients(string[] members, string observer) : IAsync
         await writers;
         for (int i = 0; i < clients.Length; i++)
         {
-            (LoomClient client, ConcurrentDictionary<string, long> mirror) = (clients[i].Current, mirrors[i]);
+            LoomClient client = clients[i].Current;
+            ConcurrentDictionary<string, long> mirror = mirrors[i];
             _ = await Wait.UntilAsync(
                 async () => Differences(await ReadAsync(client), mirror),
                 keys => keys.Length == 0,

@@ -186,8 +186,12 @@ public sealed class RestoredHostTests
         string root = $"root:{site.Cluster.RootPassword}";
         Task<LoomClient> ConnectAsync() =>
             site.ConnectAsync(options =>
-                (options.Endpoints, options.FollowMembers, options.User, options.Password) = ([url], false, "ann", "pw")
-            );
+            {
+                options.Endpoints = [url];
+                options.FollowMembers = false;
+                options.User = "ann";
+                options.Password = "pw";
+            });
         LoomClient client = await ConnectAsync();
         Revision newest = await PutAsync(client, "k/newest");
 
