@@ -384,6 +384,19 @@ internal sealed class LoomAuthTests
         await RefusedAsync(() => store.Auth.AuthenticateAsync("ann", Password), LoomErrorCode.AuthNotEnabled);
     }
 
+    /// <summary>A client sends U+FFFD in the place of such a half.</summary>
+    [Test]
+    public async Task A_password_with_half_a_surrogate_pair_works_as_it_does_through_a_client()
+    {
+        const string Cut = "secret \ud83d";
+        await RefusedAsync(() => store.Auth.AuthenticateAsync("ann", Cut), LoomErrorCode.AuthenticationFailed);
+
+        await store.Auth.AddUserAsync("bob", Cut);
+
+        await store.Auth.AuthenticateAsync("bob", Cut);
+        await store.Auth.AuthenticateAsync("bob", "secret \ufffd");
+    }
+
     /// <summary>As in etcd nothing locks root out; what is empty or not there says so.</summary>
     [Test]
     public async Task Root_stays_while_it_is_enabled()

@@ -39,7 +39,7 @@ internal sealed class PasswordHashes(int cost)
         }
 
         return await RunAsync(
-                () => Encoding.ASCII.GetBytes(BCrypt.Net.BCrypt.HashPassword(password, cost)),
+                () => Encoding.ASCII.GetBytes(BCrypt.Net.BCrypt.HashPassword(AsSent(password), cost)),
                 NewPasswords,
                 cancellationToken
             )
@@ -65,7 +65,7 @@ internal sealed class PasswordHashes(int cost)
                 try
                 {
                     return BCrypt.Net.BCrypt.Verify(
-                            password,
+                            AsSent(password),
                             isKnown ? Encoding.ASCII.GetString(hash.Span) : decoy.Value
                         ) && isKnown;
                 }
@@ -78,6 +78,12 @@ internal sealed class PasswordHashes(int cost)
             origin,
             cancellationToken
         );
+
+    /// <summary>
+    /// Returns a password as it would arrive from a client, where U+FFFD has replaced each half of a surrogate pair. So
+    /// the same string logs in through a client and in this process. bcrypt's library would throw at such a half.
+    /// </summary>
+    private static string AsSent(string password) => Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(password));
 
     private async ValueTask<T> RunAsync<T>(Func<T> work, string origin, CancellationToken cancellationToken)
     {
