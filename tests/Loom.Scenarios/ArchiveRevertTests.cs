@@ -131,6 +131,11 @@ public sealed class ArchiveRevertTests
             && (await ListAsync(cluster)).Current is { IsRestorable: true } current
             && current.End.Revision >= revision
         );
+
+        // Commands ask their member whether the archive can undo a change. It learns of a first base a round later.
+        await cluster.UntilAsync(async () =>
+            (await cluster.StatusAsync(cluster.Members[^1]))?.CurrentArchive is not null
+        );
     }
 
     /// <summary>Returns a time that is clearly after all writes so far, and before the next one.</summary>
