@@ -37,6 +37,8 @@ internal sealed class Database
         return rows;
     }
 
+    public string ReadLog() => File.ReadAllText($"{directory}/log");
+
     private void Delete()
     {
         if (File.Exists($"{directory}/postmaster.pid"))

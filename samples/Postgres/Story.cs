@@ -30,6 +30,8 @@ internal sealed class Story(Fleet fleet, Database database)
         Say("PostgreSQL and three servers run. The table has a row that the map lacks.");
         await story.KillUnderWritesAsync();
         await story.SetDisksBackAsync();
+        story.KillAll();
+        await new SwapStory(fleet, database).TellAsync();
     }
 
     private async Task KillUnderWritesAsync()
