@@ -28,4 +28,36 @@ internal sealed class DoubtTests
                 .EqualTo(LoomErrorCode.NoSpace)
         );
     }
+
+    /// <summary>The response may come from the cluster that a restore has replaced, so it proves nothing (rule H2).</summary>
+    [Test]
+    public async Task A_response_that_arrives_after_the_client_has_ended_is_withheld(
+        [Values] bool writes,
+        [Values(1, 2)] int callsInRequest
+    )
+    {
+        await using TestServer server = await new TestServer().StartAsync();
+        await using LoomClient client = server.Connect();
+        await client.PutAsync("a", "1");
+        TaskCompletionSource gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        server.Gate = gate.Task;
+        int requests = server.Calls;
+        Task[] calls = callsInRequest == 1 ? [CallAsync()] : Together<Task[]>(client, () => [CallAsync(), CallAsync()]);
+        await Wait.UntilAsync(() => server.Calls > requests);
+
+        client.Calls.Shared.Servers.History.End("The cluster was replaced");
+        gate.SetResult();
+
+        foreach (Task call in calls)
+        {
+            await Assert.ThatAsync(
+                () => call,
+                writes
+                    ? Fails<OutcomeUnknownException>(LoomErrorCode.NewEpoch, WriteOutcome.Unknown)
+                    : ErrorCode.IsThrown(LoomErrorCode.NewEpoch)
+            );
+        }
+
+        Task CallAsync() => writes ? client.PutAsync("a", "2") : client.GetAsync("a").AsTask();
+    }
 }

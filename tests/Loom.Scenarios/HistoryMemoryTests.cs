@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using Loom.Core.Model;
 using Loom.Scenarios.Processes;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -61,6 +62,41 @@ internal sealed class HistoryMemoryTests
 
         Assert.That(await member.WaitForExitAsync(), Is.Zero, member.Tail());
         await TestContext.Out.WriteLineAsync(member.Tail(1));
+    }
+
+    /// <summary>A running member holds only the newest indexed values of a record, but a start holds those of all its versions.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_member_restarts_although_it_has_replaced_more_indexed_values_than_its_heap_holds()
+    {
+        const int HeapBytes = 192 << 20;
+        const int ValueBytes = 50_000;
+        using ProcessCluster cluster = new(["east"]);
+        cluster.Members[0].Environment = new Dictionary<string, string>
+        {
+            ["DOTNET_GCHeapHardLimit"] = $"{HeapBytes:x}",
+        };
+        await cluster.ServeAsync();
+        await using LoomClient client = Probes.ClientOf(cluster.Members);
+        await client.ApplyAsync(RawIndexes.OfTags("m", "tags"));
+        PutOperation put = new(
+            new MapKeys("m").Record("1"u8),
+            Encoding.UTF8.GetBytes($"[\"{new string('x', ValueBytes)}\"]")
+        );
+
+        for (int written = 0; written < HeapBytes; written += 10 * ValueBytes)
+        {
+            await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => client.PutAsync(put)));
+        }
+
+        await cluster.Members[0].WaitUntilSaysAsync("the memory of this member");
+        cluster.Members[0].Kill();
+        await cluster.ServeAsync();
+
+        StoredIndex index = StoredIndex.ReadAll(await client.RangeAsync(StoredIndex.Query(new MapKeys("m").Records)))[
+            0
+        ];
+        Assert.That((await client.RangeAsync(RawIndexes.EntriesOf("m", index.Id))).KeyValues, Has.Count.EqualTo(1));
     }
 
     [Test]

@@ -202,10 +202,16 @@ public sealed class SickMemberTests
         await sick.UntilGreenAsync();
     }
 
-    [Test]
-    public async Task Large_puts_over_a_narrow_link_cause_no_election()
+    [TestCase(false)]
+    [TestCase(true, Category = Tier.Full)]
+    public async Task Large_puts_over_a_narrow_link_cause_no_election(bool hasTls)
     {
-        using ProcessCluster cluster = Clusters.NewThree(null);
+        using ProcessCluster cluster = Clusters.NewThree(null, hasTls ? ["--peer-auto-tls"] : []);
+        foreach (MemberProcess member in cluster.Members)
+        {
+            member.PeerUrl = $"{(hasTls ? "https" : "http")}://{new Uri(member.PeerUrl).Authority}";
+        }
+
         using PeerRelays relays = new(cluster);
         await cluster.ServeAsync();
         MemberProcess leader = await cluster.LeaderAsync();

@@ -13,7 +13,7 @@ internal sealed class PeerRelays : IDisposable
         {
             string listened = member.PeerUrl;
             relays[member] = new Relay(new Uri(listened).Authority, FreePorts.Take());
-            member.PeerUrl = $"http://{relays[member].Endpoint}";
+            member.PeerUrl = $"{new Uri(listened).Scheme}://{relays[member].Endpoint}";
             member.Options = [.. member.Options, "--listen-peer-urls", listened];
         }
     }

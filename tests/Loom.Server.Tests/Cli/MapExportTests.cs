@@ -124,6 +124,28 @@ internal sealed class MapExportTests : WithMaps
     }
 
     [Test]
+    public async Task A_record_that_an_index_refuses_is_named_and_the_advice_works([Values] bool correctsFile)
+    {
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
+        string line = Line(9, """{"Name":"Bob","Email":"ann@x","City":"Oslo"}""");
+        CommandRun refused = await ImportAsync("customers", line);
+        Assert.That(refused.Error, Does.Contain("refuses the record 9").And.Contain("correct its line in the file"));
+        Assert.That(Records("customers"), Has.Count.EqualTo(2));
+
+        if (correctsFile)
+        {
+            line = line.Replace("ann@x", "bob@x", StringComparison.Ordinal);
+        }
+        else
+        {
+            await map.UpdateAsync(7, ann => ann! with { Email = "ann@y" });
+        }
+
+        Assert.That((await ImportAsync("customers", line)).Output, Does.StartWith("1 written"));
+        Assert.That(await KeyByEmailAsync(map, correctsFile ? "bob@x" : "ann@x"), Is.EqualTo(9));
+    }
+
+    [Test]
     public async Task A_file_that_is_cut_off_imports_nothing_and_the_advice_works()
     {
         await AddCustomersAsync();

@@ -62,6 +62,26 @@ internal sealed class IndexBuildTests
         await UntilBuiltAsync(cluster[leader], 2 * Records);
     }
 
+    /// <summary>The catalog holds the key at which a build continues, so even a build needs a little room there.</summary>
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_build_in_a_full_catalog_says_so_and_ends_once_there_is_room()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        await FillAsync(store, idLength: 700);
+        MemberId self = node.Leader;
+        node.Leader = new MemberId(7);
+        await store.ApplyAsync(Define, RawIndexes.OfTags("other", "needless"));
+        await FillCatalogAsync(store);
+
+        node.Leader = self;
+        await Wait.UntilAsync(() => store.IndexesOf("m")[0].Problem is not null);
+        Assert.That(store.IndexesOf("m")[0].Problem, Does.Contain("indexes"));
+
+        await store.ApplyAsync(RawIndexes.OfTags("other", "needless") with { Action = IndexAction.Drop });
+        await UntilBuiltAsync(store, 2 * Records);
+    }
+
     [Test]
     public async Task A_record_that_is_too_costly_to_index_stops_no_build()
     {
@@ -87,6 +107,26 @@ internal sealed class IndexBuildTests
 
         await store.ApplyAsync(Define with { Action = IndexAction.Drop });
         await store.Replica.ProposeAsync(begin, default);
+    }
+
+    /// <summary>Lets the shapes of some maps grow, until the caller's share of the catalog has no room for 64 bytes.</summary>
+    private static async Task FillCatalogAsync(LoomStore store)
+    {
+        MapKeys[] maps = [.. Enumerable.Range(0, 64).Select(i => new MapKeys($"full{i}"))];
+        await Task.WhenAll(maps.Select(map => store.TransactAsync(StoredShape.Replace(map, default, new byte[1]))));
+        int bytes = StoredShape.MaxBytes;
+        for (int next = 0; bytes >= 64; )
+        {
+            try
+            {
+                await store.TransactAsync(StoredShape.Replace(maps[next], new byte[1], new byte[bytes]));
+                next++;
+            }
+            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.TooManyShapes)
+            {
+                bytes /= 2;
+            }
+        }
     }
 
     private static async Task FillAsync(LoomStore store, int idLength = 0)

@@ -238,6 +238,24 @@ internal sealed class SnapshotTests
         Assert.That(damage.Message, Does.Contain($"{at.Main}.{at.Sub}"));
     }
 
+    /// <summary>A watch that has waited for the data starts after this revision, however late it is read.</summary>
+    [Test]
+    public void A_later_snapshot_does_not_count_as_the_first_copy_of_the_data()
+    {
+        using LoomStateMachine source = Small();
+        using LoomStateMachine target = Open();
+        target.HasState = () => false;
+        long first = source.Revision;
+        (ReadOnlyMemory<byte> header, List<StateChunk> chunks) = Stream(source, 1 << 20);
+        Install(target, header, chunks);
+
+        Put(source, "a", "later");
+        (header, chunks) = Stream(source, 1 << 20);
+        Install(target, header, chunks);
+
+        Assert.That(target.FirstInstalledRevision, Is.EqualTo(first));
+    }
+
     [Test]
     public void Chunks_do_not_depend_on_where_reading_was_taken_up()
     {
