@@ -36,8 +36,8 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
     public async Task<AuthToken> AuthenticateAsync(string user, string password, CancellationToken cancellationToken)
     {
         ClientCall call = calls.Begin(CallKind.Read, cancellationToken);
-        LogInResponse response = await Credentials
-            .AuthenticateAsync(calls.Shared.Runner, call, user, password)
+        LogInResponse response = await new Credentials(token: null, user, password)
+            .AuthenticateAsync(calls.Shared.Runner, call)
             .ConfigureAwait(false);
         return new AuthToken { Revision = call.See(response.Revision), Text = response.Token };
     }

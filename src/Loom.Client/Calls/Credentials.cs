@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
+using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
 
@@ -27,6 +28,12 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
     /// </summary>
     public bool AllowsLocalLogin { get; init; }
 
+    /// <summary>
+    /// The RPC that logs in at a server which does not speak Loom's protocol, or null for a server of Loom. Only
+    /// <c>loom import</c> sets it, for the etcd from which it reads.
+    /// </summary>
+    public Rpc<LogInRequest, LogInResponse>? OtherLogin { get; init; }
+
     public bool HasPassword => password is not null;
 
     /// <summary>The token that was passed to the constructor, or null. It is not the token of a login.</summary>
@@ -35,21 +42,17 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
     /// <summary>The headers that each call carries, or null if <see cref="LogInAsync"/> must be called first.</summary>
     public Metadata? Headers => Volatile.Read(ref headers);
 
-    public static ValueTask<LogInResponse> AuthenticateAsync(
-        CallRunner runner,
-        ClientCall call,
-        string user,
-        string password,
-        bool allowsLocal = false
-    ) =>
+    /// <summary>Exchanges the password for a token. It does not keep the token.</summary>
+    public ValueTask<LogInResponse> AuthenticateAsync(CallRunner runner, ClientCall call) =>
         runner.RunAsync(
             call,
             new Credentials(token: null),
             new LogInRequest { User = user, Password = password },
             (server, request, options) =>
-                new Users.UsersClient(server.Invoker).LogInAsync(
+                (OtherLogin ?? CallLogIn)(
+                    server,
                     request,
-                    allowsLocal
+                    AllowsLocalLogin
                         ? options.WithHeaders([.. options.Headers!, new(CallMetadata.AllowLocalLogin, "true")])
                         : options
                 )
@@ -60,7 +63,12 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
     /// login.
     /// </summary>
     public Credentials Lend() =>
-        new(token, user, password) { AllowsLocalLogin = AllowsLocalLogin, borrowed = Headers?.GetValue("token") };
+        new(token, user, password)
+        {
+            AllowsLocalLogin = AllowsLocalLogin,
+            OtherLogin = OtherLogin,
+            borrowed = Headers?.GetValue("token"),
+        };
 
     /// <summary>
     /// Returns the headers for a call, and logs in first if that is needed. Only one call at a time logs in, because
@@ -78,14 +86,7 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         try
         {
             return Headers
-                ?? (
-                    headers = HeadersOf(
-                        (
-                            await AuthenticateAsync(runner, call.Step(), user!, password, AllowsLocalLogin)
-                                .ConfigureAwait(false)
-                        ).Token
-                    )
-                );
+                ?? (headers = HeadersOf((await AuthenticateAsync(runner, call.Step()).ConfigureAwait(false)).Token));
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.AuthNotEnabled)
         {
@@ -137,6 +138,12 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
 
         return true;
     }
+
+    private static AsyncUnaryCall<LogInResponse> CallLogIn(
+        ServerConnection server,
+        LogInRequest request,
+        CallOptions options
+    ) => new Users.UsersClient(server.Invoker).LogInAsync(request, options);
 
     private static Metadata HeadersOf(string? token) => token is null ? [] : [new("token", token)];
 }

@@ -193,6 +193,7 @@ internal sealed class CommandLineOptions
         Connection to,
         CommandContext context,
         TimeSpan limit,
+        bool isEtcd,
         CancellationToken cancellationToken
     )
     {
@@ -206,7 +207,7 @@ internal sealed class CommandLineOptions
         return new CommandClient(
             endpoints,
             tls,
-            Login.Of(to.User ?? "", to.Password ?? "", context.AskSecret),
+            Login.Of(to.User ?? "", to.Password ?? "", context.AskSecret, isEtcd),
             limit,
             cancellationToken
         );
@@ -234,7 +235,9 @@ internal sealed class CommandLineOptions
         };
         return new CommandSession(
             context,
-            new Lazy<CommandClient>(() => Connect(Resolve(parsed).Connection, context, limit, cancellationToken)),
+            new Lazy<CommandClient>(() =>
+                Connect(Resolve(parsed).Connection, context, limit, isEtcd: false, cancellationToken)
+            ),
             new DataWriter(context.Output, mode, context.IsTerminal),
             parsed.GetValue(quiet),
             cancellationToken

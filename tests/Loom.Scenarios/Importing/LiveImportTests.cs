@@ -277,6 +277,30 @@ public sealed class LiveImportTests
         Assert.That(await import.WaitForExitAsync(), Is.EqualTo(isWritten ? 1 : 0), import.Tail());
     }
 
+    /// <summary>A user in the context must do no harm while etcd does not ask for one.</summary>
+    [TestCase(EtcdRelease.V35, true)]
+    [TestCase(EtcdRelease.V35, false, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V34, true, Category = Tier.Full)]
+    public async Task An_import_logs_in_at_etcd(EtcdRelease release, bool asksForUser)
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release, "--bcrypt-cost", "4");
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await etcd.Channel.PutAsync("key");
+        string[] lines = ["user add root:r", "user grant-role root root", asksForUser ? "auth enable" : "user list"];
+        Array.ForEach(lines, line => etcd.Ctl(line));
+        Dictionary<string, string> home = new() { ["XDG_CONFIG_HOME"] = cluster.Root };
+        await CommandRun.OfAsync(home, ["context", "add", "old", "--endpoints", etcd.Endpoint, "--user", "root:r"]);
+
+        CommandRun run = await CommandRun.OfAsync(
+            home,
+            ImportCalls.Arguments(cluster, "--from", "old", "--switch", "--no-wait")
+        );
+
+        Assert.That(run.Code, Is.Zero, run.Error);
+        run = await CommandRun.OfAsync("get", "key", "--endpoints", cluster.Members[0].Endpoint, "--user", "root:r");
+        Assert.That(run.Code, Is.Zero, run.Error);
+    }
+
     /// <summary>The key of a dead holder must not live for ever.</summary>
     [Test]
     [Category(Tier.Full)]

@@ -1,4 +1,8 @@
+using Grpc.Core;
 using Loom.Client.Calls;
+using Loom.Client.Connections;
+using Loom.Client.Protos;
+using Loom.Etcd.Protos;
 
 namespace Loom.Server.Cli.Client;
 
@@ -9,9 +13,9 @@ internal static class Login
 {
     /// <summary>
     /// Returns the credentials for "NAME:PASSWORD", for a name with a separate password, or for a name alone, whose
-    /// password it gets from <paramref name="ask"/>.
+    /// password it gets from <paramref name="ask"/>. With <paramref name="isForEtcd"/>, they log in by etcd's API.
     /// </summary>
-    public static Credentials Of(string user, string password, Func<string, string?> ask)
+    public static Credentials Of(string user, string password, Func<string, string?> ask, bool isForEtcd = false)
     {
         if (user.Length == 0)
         {
@@ -44,11 +48,25 @@ internal static class Login
                         "write --user NAME:PASSWORD, or --password, or set LOOM_PASSWORD; on a terminal it is asked for"
                     )
             );
+
+        // Status and doctor must work on a member without a quorum, so they need a local login.
+        Credentials With(string name, string secret) =>
+            new(token: null, name, secret) { AllowsLocalLogin = true, OtherLogin = isForEtcd ? LogInAtEtcd : null };
     }
 
-    /// <summary>
-    /// Creates credentials that allow a local login, because status and doctor must work on a member without a quorum.
-    /// </summary>
-    private static Credentials With(string user, string password) =>
-        new(token: null, user, password) { AllowsLocalLogin = true };
+    /// <summary>Starts etcd's call Authenticate, and presents its response as that of Loom's login.</summary>
+    private static AsyncUnaryCall<LogInResponse> LogInAtEtcd(
+        ServerConnection server,
+        LogInRequest request,
+        CallOptions options
+    )
+    {
+        AsyncUnaryCall<AuthenticateResponse> call = new Auth.AuthClient(server.Invoker).AuthenticateAsync(
+            new() { Name = request.User, Password = request.Password },
+            options
+        );
+        return new(ResponseAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+
+        async Task<LogInResponse> ResponseAsync() => new() { Token = (await call).Token };
+    }
 }

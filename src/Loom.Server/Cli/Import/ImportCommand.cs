@@ -146,6 +146,7 @@ internal static class ImportCommand
             connection,
             session.Context,
             session.Client.Timeout,
+            isEtcd: true,
             session.CancellationToken
         );
         ImportCalls client = new(etcd, session);
