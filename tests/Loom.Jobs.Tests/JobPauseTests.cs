@@ -52,6 +52,9 @@ internal sealed class JobPauseTests
         await using RunningWorker paused = new(process.Store.Jobs("q"), HandleAsync, new());
         await jobs.EnqueuePlainAsync(new() { Id = "held" });
         await test.RunJobsAsync();
+
+        // RunJobsAsync does not wait for a paused process, so the handler may still be before its write.
+        await Wait.UntilAsync(() => !runs.IsEmpty);
         await jobs.EnqueuePlainAsync(new() { Id = "new" });
         await using RunningWorker other = new(jobs, (_, _) => Task.CompletedTask, new());
 
