@@ -1,3 +1,4 @@
+using Loom.Client.Connections;
 using Loom.Jobs;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -45,7 +46,10 @@ internal sealed class DoubtTests
         Task[] calls = callsInRequest == 1 ? [CallAsync()] : Together<Task[]>(client, () => [CallAsync(), CallAsync()]);
         await Wait.UntilAsync(() => server.Calls > requests);
 
-        client.Calls.Shared.Servers.History.End("The cluster was replaced");
+        // The end also closes the connection, by a callback. This newer one runs first, so that the response can pass.
+        ClientHistory history = client.Calls.Shared.Servers.History;
+        history.Ended.Register(() => SpinWait.SpinUntil(() => calls.All(call => call.IsCompleted), Wait.Timeout));
+        history.End("The cluster was replaced");
         gate.SetResult();
 
         foreach (Task call in calls)
