@@ -56,7 +56,7 @@ const UPDATES = [
 ];
 const SHAPE = [
   ["Part", (row) => visible(row.part)],
-  ["Member", (row) => code(row.member)],
+  ["Property", (row) => code(row.member)],
   ["Stored as", (row) => visible(row.type), "prose"],
 ];
 
