@@ -34,7 +34,14 @@ internal readonly record struct HintBlock(long From, long Until, ReadOnlyMemory<
 /// </summary>
 internal sealed class HintCodec
 {
-    private const int HeaderBytes = 28;
+    public const int HeaderBytes = 28;
+
+    /// <summary>
+    /// No block is larger: one that is nearly full, and then the hint of the largest record. So a damaged length cannot
+    /// make a reader allocate more.
+    /// </summary>
+    public const int MaxBlockBytes = HeaderBytes + FullBlockBytes + MostBesideKey + RecordPieces.MaxWholeBytes;
+
     private const int FullBlockBytes = 2048;
     private const byte Tombstone = 1;
     private const byte HasLease = 2;
@@ -154,38 +161,31 @@ internal sealed class HintCodec
     }
 
     /// <summary>
-    /// Returns the intact blocks in the bytes of a hint file (<see cref="HintFiles"/>), and skips damaged bytes between
-    /// them.
+    /// Returns the size of the block of a hint file that starts with these bytes, or 0 if they are not the header of one.
     /// </summary>
-    public static IEnumerable<HintBlock> Split(ReadOnlyMemory<byte> file)
+    public static int BytesOfBlock(ReadOnlySpan<byte> header)
     {
-        while (file.Span.IndexOf(Magic) is >= 0 and int at)
+        if (header.Length < HeaderBytes || !header.StartsWith(Magic))
         {
-            file = file[at..];
-            if (BlockAt(file) is { } block)
-            {
-                yield return block;
-                file = file[(HeaderBytes + block.Records.Length)..];
-            }
-            else
-            {
-                file = file[1..];
-            }
+            return 0;
         }
+
+        int length = BinaryPrimitives.ReadInt32LittleEndian(header[4..]);
+        return length is >= HeaderBytes and <= MaxBlockBytes ? length : 0;
     }
 
-    private static HintBlock? BlockAt(ReadOnlyMemory<byte> rest)
+    /// <summary>Returns the block of a hint file that these bytes are, or null if they are cut or damaged.</summary>
+    public static HintBlock? Verify(ReadOnlyMemory<byte> block)
     {
-        ReadOnlySpan<byte> span = rest.Span;
-        int length = span.Length < HeaderBytes ? 0 : BinaryPrimitives.ReadInt32LittleEndian(span[4..]);
+        ReadOnlySpan<byte> span = block.Span;
         return
-            length >= HeaderBytes
-            && length <= span.Length
-            && BinaryPrimitives.ReadUInt32LittleEndian(span[8..]) == Crc32C.OfHeader(span[..length])
+            span.Length >= HeaderBytes
+            && BytesOfBlock(span) == span.Length
+            && BinaryPrimitives.ReadUInt32LittleEndian(span[8..]) == Crc32C.OfHeader(span)
             ? new(
                 BinaryPrimitives.ReadInt64LittleEndian(span[12..]),
                 BinaryPrimitives.ReadInt64LittleEndian(span[20..]),
-                rest[HeaderBytes..length]
+                block[HeaderBytes..]
             )
             : null;
     }

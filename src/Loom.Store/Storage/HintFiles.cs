@@ -36,28 +36,36 @@ internal sealed class HintFiles(string directory, int segmentBytes)
     public void Read(long from, long until, RecordVisitor? visit, Action<long, long>? gap)
     {
         HintCodec codec = new();
-        byte[] buffer = [];
         while (from < until)
         {
             long end = Math.Min(until, EndOfFile(from));
-            foreach (HintBlock block in Blocks(from / segmentBytes, ref buffer).TakeWhile(one => one.From < end))
+            long segment = from / segmentBytes;
+            using HintReader reader = OpenReader(segment);
+            foreach (HintPlace place in PlacesIn(reader, segment).TakeWhile(one => one.From < end))
             {
-                if (block.Until <= from)
+                if (place.Until <= from)
                 {
                     continue;
                 }
 
-                if (block.From > from)
+                if (place.From > from)
                 {
-                    gap?.Invoke(from, block.From);
+                    gap?.Invoke(from, place.From);
+                    from = place.From;
                 }
 
                 if (visit is not null)
                 {
+                    if (reader.BlockAt(place.Offset) is not { } block)
+                    {
+                        // The second read has failed, so these records belong to the next gap.
+                        continue;
+                    }
+
                     codec.Read(block, from, end, visit);
                 }
 
-                from = block.Until;
+                from = place.Until;
             }
 
             if (from < end)
@@ -150,65 +158,66 @@ internal sealed class HintFiles(string directory, int segmentBytes)
             Posix.FlushDirectory(directory);
         }
 
-        byte[] buffer = [];
-        List<HintBlock> last = Blocks(address / segmentBytes, ref buffer);
-        if (last.Exists(block => block.Until > address))
-        {
-            Rewrite(address / segmentBytes, last.FindAll(block => block.From < address), address);
-        }
+        CutFile(address / segmentBytes, address);
     }
 
     /// <summary>
-    /// Rewrites the hint file with the number <paramref name="segment"/>, so that it describes only the records below
-    /// the address <paramref name="until"/>. It writes in place, because the disk may be full.
+    /// Changes the hint file with the number <paramref name="segment"/>, so that it describes only the records below
+    /// the address <paramref name="until"/>. It writes in place, because the disk may be full. A block that reaches
+    /// beyond that address is shortened, and zeros replace the rest of it. Readers skip those as they skip damage.
     /// </summary>
-    private void Rewrite(long segment, List<HintBlock> kept, long until)
+    private void CutFile(long segment, long until)
     {
-        HintCodec reader = new(),
-            writer = new();
-        foreach (HintBlock block in kept)
+        using HintReader reader = OpenReader(segment);
+        List<HintPlace> places = PlacesIn(reader, segment);
+        if (!places.Exists(place => place.Until > until))
         {
-            writer.Begin(block.From);
-            reader.Read(block, block.From, until, writer.Add);
-            writer.End(Math.Min(block.Until, until));
+            return;
         }
 
-        using SafeFileHandle file = File.OpenHandle(PathOf(segment), FileMode.Open, FileAccess.Write);
-        RandomAccess.Write(file, writer.Blocks, 0);
-        RandomAccess.SetLength(file, writer.Blocks.Length);
+        long length = places.Max(place => place.From < until ? place.Offset + place.Bytes : 0);
+        using SafeFileHandle file = File.OpenHandle(PathOf(segment), FileMode.Open, FileAccess.Write, Shared);
+        foreach (HintPlace place in places.Where(place => place.Until > until && place.Offset < length))
+        {
+            byte[] replacement = new byte[place.Bytes];
+            if (place.From < until && reader.BlockAt(place.Offset) is { } block)
+            {
+                HintCodec shortened = new();
+                shortened.Begin(block.From);
+                new HintCodec().Read(block, block.From, until, shortened.Add);
+                shortened.End(until);
+                shortened.Blocks.CopyTo(replacement);
+            }
+
+            RandomAccess.Write(file, replacement, place.Offset);
+        }
+
+        RandomAccess.SetLength(file, length);
         Posix.FlushData(PathOf(segment), file);
     }
 
     /// <summary>
-    /// Returns the intact blocks of the hint file that describes the record file with the number
-    /// <paramref name="segment"/>, sorted by address. A missing or unreadable file has none. The blocks lie in
-    /// <paramref name="buffer"/>, which grows if it must. A new array for each file would raise the peak of a start.
+    /// Opens the hint file that describes the record file with the number <paramref name="segment"/>. A missing or
+    /// unreadable file counts as empty.
     /// </summary>
-    private List<HintBlock> Blocks(long segment, ref byte[] buffer)
+    private HintReader OpenReader(long segment)
     {
         try
         {
-            using FileStream file = new(PathOf(segment), FileMode.Open, FileAccess.Read, Shared, 0);
-            int length = (int)Math.Min(file.Length, 4L * segmentBytes);
-            if (buffer.Length < length)
-            {
-                buffer = GC.AllocateUninitializedArray<byte>(length + (length / 8));
-            }
-
-            int read = file.ReadAtLeast(buffer.AsSpan(0, length), length, throwOnEndOfStream: false);
-            return
-            [
-                .. HintCodec
-                    .Split(buffer.AsMemory(0, read))
-                    .Where(block => block.From / segmentBytes == segment)
-                    .OrderBy(block => block.From),
-            ];
+            return new(new FileStream(PathOf(segment), FileMode.Open, FileAccess.Read, Shared, 0));
         }
         catch (IOException e) when (OpenProblem.Of(e) is null)
         {
-            return [];
+            return new(Stream.Null);
         }
     }
+
+    /// <summary>
+    /// Returns the intact blocks that describe the record file with the number <paramref name="segment"/>, sorted by
+    /// address. The order in the file may differ, because a block that replaces a damaged one is appended.
+    /// </summary>
+    private List<HintPlace> PlacesIn(HintReader reader, long segment) =>
+        [.. reader.FindBlocks().Where(place => place.From / segmentBytes == segment).OrderBy(place => place.From)];
 
     private string PathOf(long segment) => string.Create(CultureInfo.InvariantCulture, $"{path}.{segment}");
 }

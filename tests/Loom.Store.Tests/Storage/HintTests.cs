@@ -84,7 +84,7 @@ internal sealed class HintTests
         {
             byte[] bytes = [.. whole];
             bytes[bit / 8] ^= (byte)(1 << (bit % 8));
-            Assert.That(HintCodec.Split(bytes).Count(), Is.EqualTo(HintCodec.Split(whole).Count() - 1), $"bit {bit}");
+            Assert.That(BlocksOf(bytes), Has.Count.EqualTo(BlocksOf(whole).Count - 1), $"bit {bit}");
         }
 
         foreach (byte[] wrong in (byte[][])[whole[..^1], [], File.ReadAllBytes(PathOf("hints.1")), OfOtherRecords()])
@@ -94,8 +94,7 @@ internal sealed class HintTests
             Assert.That(again.Answers(), Is.EqualTo(responses));
             Assert.That(() => again.Records.Scrub.Rounds, Is.Positive.After(60_000, 5));
             Assert.That(
-                HintCodec
-                    .Split(File.ReadAllBytes(PathOf("hints.0")))
+                BlocksOf(File.ReadAllBytes(PathOf("hints.0")))
                     .Where(block => block.From < FileBytes)
                     .Sum(block => block.Until - block.From),
                 Is.EqualTo(FileBytes - 64)
@@ -136,10 +135,16 @@ internal sealed class HintTests
 
         using CheckpointDirectory again = new(root);
         Assert.That(again.Index, Is.EqualTo(70));
-        IEnumerable<HintBlock> blocks = Directory
+        IEnumerable<HintPlace> blocks = Directory
             .GetFiles(PathOf(""), "hints.*")
-            .SelectMany(file => HintCodec.Split(File.ReadAllBytes(file)));
+            .SelectMany(file => BlocksOf(File.ReadAllBytes(file)));
         Assert.That(blocks.Max(block => block.Until), Is.EqualTo(again.Records.SizeBytes));
+    }
+
+    private static List<HintPlace> BlocksOf(byte[] file)
+    {
+        using HintReader reader = new(new MemoryStream(file));
+        return reader.FindBlocks();
     }
 
     private string PathOf(string name) => Path.Combine(root, "g-1", name);
