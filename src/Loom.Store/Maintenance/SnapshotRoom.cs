@@ -27,6 +27,9 @@ internal sealed class SnapshotRoom(bool isObserver, long cacheBytes, ILogger log
     /// <summary>The buffers in which a load reads, passes on and sorts its records. They decide in a small heap.</summary>
     private const long LoadBufferBytes = 16 << 20;
 
+    /// <summary>The pages and buffers through which a snapshot goes to disk, with the garbage of its chunks.</summary>
+    private const long DownloadBytes = 32 << 20;
+
     /// <summary>How often the heap is collected while a reader still holds the old state.</summary>
     private const int MaxCollections = 10;
 
@@ -59,6 +62,7 @@ internal sealed class SnapshotRoom(bool isObserver, long cacheBytes, ILogger log
             throw TooLarge(needed, memory.HistoryBytes - skipped, other);
         }
 
+        ReturnFreeMemoryIfShort();
         return new(LoadsAlone: !FitsBeside(needed), skipsHistory) { Bytes = needed };
     }
 
@@ -84,6 +88,19 @@ internal sealed class SnapshotRoom(bool isObserver, long cacheBytes, ILogger log
 
             // A read that began in the old state holds it until that read ends.
             Thread.Sleep(CollectAgainAfter);
+        }
+    }
+
+    /// <summary>
+    /// After an ordinary collection, .NET keeps free memory for later, and that counts against the limit of the heap. A
+    /// large array may then fail although the live objects leave room for it. An aggressive collection returns that
+    /// memory. It also moves the large arrays, which takes long in a large heap, so it runs only if it is needed.
+    /// </summary>
+    private static void ReturnFreeMemoryIfShort()
+    {
+        if (GC.GetGCMemoryInfo().TotalCommittedBytes + DownloadBytes > HeapRoom.UsableBytes)
+        {
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         }
     }
 

@@ -21,8 +21,8 @@ internal sealed class RecordDirectory : IRecordDirectory
     // How long a switch waits for a running checkpoint of the old state. It is the limit for any checkpoint (rule N3).
     private const int CheckpointMilliseconds = 60_000;
 
-    // A store that is only written needs no more pages in memory than keep its disk busy.
-    private const int FewPages = 4;
+    // A store that is only written needs one page that fills, and one that goes to the disk meanwhile.
+    private const int FewPages = 2;
 
     private readonly string path;
     private readonly RecordStoreOptions options;
