@@ -23,8 +23,11 @@ internal sealed partial class CatchUpMemoryTests
     private const string Erased = "no longer hold anything that was deleted";
     private const string Refusal = "cannot catch up";
 
-    [Test]
-    public async Task A_member_with_room_for_one_state_takes_a_snapshot([Values] bool isKilled)
+    /// <summary>In 120 MiB, the download has room only if .NET returns the free memory that it has kept.</summary>
+    [TestCase(SmallHeapMiB, false)]
+    [TestCase(SmallHeapMiB, true)]
+    [TestCase(120, false)]
+    public async Task A_member_with_room_for_one_state_takes_a_snapshot(int heapMiB, bool isKilled)
     {
         using ProcessCluster cluster = await Clusters.ThreeAsync();
         MemberProcess small = cluster["south"];
@@ -34,12 +37,12 @@ internal sealed partial class CatchUpMemoryTests
         await small.TerminateAsync();
         await PutAsync(client, steps: 1, first: 44);
         await CutLogsAsync(cluster);
-        Start(cluster, small, SmallHeapMiB);
+        Start(cluster, small, heapMiB);
         await small.WaitUntilSaysAsync(Unloaded);
         if (isKilled)
         {
             small.Kill();
-            Start(cluster, small, SmallHeapMiB);
+            Start(cluster, small, heapMiB);
         }
 
         await AssertHasAsync(small, steps: 45);
