@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Loom.TestNodes;
@@ -222,16 +223,24 @@ internal sealed partial class Operator(Site site)
         await cluster.WaitUntilReadyAsync();
     }
 
-    /// <summary>The clients have written since, so this operator keeps the cluster.</summary>
+    /// <summary>
+    /// The clients have written since, so this operator keeps the cluster. Any member may start the next generation: a
+    /// member reports the problem until its next round, also if another one has solved it meanwhile.
+    /// </summary>
     private async Task GiveUpArchivedAsync(Finding finding)
     {
-        string flag = Regex.Match(finding.Seen, @"--ignore-backups-of \S+").Value;
+        Match advice = Regex.Match(finding.Seen, @"--ignore-backups-of g(\d+)-\w+");
+        string flag = advice.Value;
+        int next = int.Parse(advice.Groups[1].Value, CultureInfo.InvariantCulture) + 1;
         MemberProcess member = cluster[finding.Members[0]];
         site.Note($"restarts {member.Name} with {flag}");
         _ = await member.TerminateAsync();
         cluster.Start(member, flag.Split(' '));
         await cluster.WaitUntilReadyAsync();
-        await member.WaitUntilSaysAsync("is written and verified");
+        _ = await Wait.UntilAsync(
+            () => Task.FromResult(string.Join('\n', cluster.Members.SelectMany(one => one.Lines))),
+            lines => Regex.IsMatch(lines, $@"loom-g{next:d4}-\S+ is written and verified")
+        );
     }
 
     private async Task RecoverAsync()
