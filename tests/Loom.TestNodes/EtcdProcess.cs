@@ -21,6 +21,12 @@ internal sealed class EtcdProcess : IDisposable
         Channel = GrpcChannel.ForAddress("http://" + endpoint);
     }
 
+    /// <summary>
+    /// The options for a test that compares logins. Passwords are hashed cheaply. And each write goes to the database at
+    /// once, because etcd 3.5 has refused a right password in one run with its default batches.
+    /// </summary>
+    public static string[] LoginOptions => ["--bcrypt-cost", "4", "--backend-batch-limit", "1"];
+
     public string Endpoint { get; }
 
     public string DataDirectory => directory;

@@ -33,7 +33,7 @@ internal sealed class AuthDifferentialTests
     [Category(Tier.Full)]
     public async Task Random_calls_of_users_have_etcd_s_answers(EtcdRelease release, int seed)
     {
-        using EtcdProcess etcd = await EtcdProcess.StartAsync(release, "--bcrypt-cost", "4");
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release, EtcdProcess.LoginOptions);
         await using ServedNode node = await ServedNode.StartAsync();
         Pair both = new(etcd.Channel.CreateCallInvoker(), node.Channel.CreateCallInvoker());
         Draw draw = new(seed);

@@ -29,7 +29,7 @@ internal sealed class TranscriptTests
     public async Task Etcd_answers_as_recorded(string script)
     {
         string? directory = RecordDirectory();
-        using EtcdProcess etcd = await EtcdProcess.StartAsync("--bcrypt-cost", "4");
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdProcess.LoginOptions);
         string now = await Transcript.RecordAsync(etcd.Channel.CreateCallInvoker(), Calls(script));
         if (directory is not null)
         {
@@ -45,7 +45,7 @@ internal sealed class TranscriptTests
     [Category(Tier.Full)]
     public async Task Etcd_3_5_answers_as_recorded(string script)
     {
-        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35, "--bcrypt-cost", "4");
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35, EtcdProcess.LoginOptions);
         Compare(await Transcript.RecordAsync(etcd.Channel.CreateCallInvoker(), Calls(script)), Recorded(script));
     }
 
