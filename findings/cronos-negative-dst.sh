@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Cronos 0.13.0 on .NET 10 and Linux: in Europe/Dublin the next time can lie in the past, and an hour can be left out.
+# Cronos 0.13.0 on .NET 11 and Linux: in Europe/Dublin the next time can lie in the past, and an hour can be left out.
 #
 # The tz database gives Dublin a negative daylight saving time: summer is the standard, and winter the exception.
 # Africa/Casablanca is the same. Europe/London has the same clocks with a positive one, and its times are right.
 #
-# Needs the .NET SDK 10, NuGet and tzdata. Exit code 0: the behaviour is as described here. It takes under a minute.
+# Needs the .NET SDK 11, NuGet and tzdata. Exit code 0: the behaviour is as described here. It takes under a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cat >"$work/zones.csproj" <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
   <ItemGroup><PackageReference Include="Cronos" Version="[0.13.0]" /></ItemGroup>
 </Project>
 X

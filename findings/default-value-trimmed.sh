@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# .NET 10: in a trimmed or native program, [DefaultValue(typeof(decimal), "2.5")] throws when its Value is read.
+# .NET 11: in a trimmed or native program, [DefaultValue(typeof(decimal), "2.5")] throws when its Value is read.
 #
 # That is the only way to give the attribute a decimal. The build of the program gives no warning for it, and the other
 # constructors still work. PublishAot or PublishTrimmed in the project turns off the feature switch
 # System.ComponentModel.DefaultValueAttribute.IsSupported, and does so for a plain `dotnet run` too.
 #
-# Needs the .NET SDK 10. Exit code 0: the behaviour is as described here. It takes under a minute.
+# Needs the .NET SDK 11. Exit code 0: the behaviour is as described here. It takes under a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cat >"$work/price.csproj" <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
-    <OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings>
+    <OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings>
     <PublishAot>true</PublishAot><TreatWarningsAsErrors>true</TreatWarningsAsErrors>
   </PropertyGroup>
 </Project>

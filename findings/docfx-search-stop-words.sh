@@ -5,7 +5,7 @@
 # word as required, while the index leaves common English words out, so no page can ever have them all.
 #
 # This script asks the site's own search worker, with the query in the form that the search box sends.
-# Needs the .NET SDK 10, NuGet, Python 3 and Chromium. Exit code 0: the behaviour is as described here. It takes a minute.
+# Needs the .NET SDK 11, NuGet, Python 3 and Chromium. Exit code 0: the behaviour is as described here. It takes a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'kill $server 2>/dev/null; wait; rm -rf "$work" 2>/dev/null || true' EXIT

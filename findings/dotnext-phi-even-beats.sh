@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# DotNext.Net.Cluster 6.12.0: after one late heartbeat, perfectly even ones can make PhiAccrualFailureDetector return NaN for good.
+# DotNext.Net.Cluster 6.12.2: after one late heartbeat, perfectly even ones can make PhiAccrualFailureDetector return NaN for good.
 #
 # That happens when the late beat leaves the window of 100 samples. From then on no heartbeat helps, and IsHealthy is false.
 # Even beats come from a virtual clock in a test, or from a clock with coarse ticks.
 #
-# Needs the .NET SDK 10 and NuGet. Exit code 0: the behaviour is as described here. It takes under a minute.
+# Needs the .NET SDK 11 and NuGet. Exit code 0: the behaviour is as described here. It takes under a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cat >"$work/phi.csproj" <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
-  <ItemGroup><PackageReference Include="DotNext.Net.Cluster" Version="[6.12.0]" /></ItemGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <ItemGroup><PackageReference Include="DotNext.Net.Cluster" Version="[6.12.2]" /></ItemGroup>
 </Project>
 X
 cat >"$work/Program.cs" <<'X'
@@ -33,7 +33,7 @@ double Phi(int lateMicroseconds, int jitterMicroseconds)
 
 int Broken(int jitter) => Enumerable.Range(1, 100).Count(step => double.IsNaN(Phi(1_700 * step, jitter)));
 (int even, int jittery) = (Broken(0), Broken(100));
-Console.WriteLine($"DotNext.Net.Cluster 6.12.0, 100 different delays of one beat: phi ends as NaN for {even}, and with a jitter of 0.1 ms for {jittery}");
+Console.WriteLine($"DotNext.Net.Cluster 6.12.2, 100 different delays of one beat: phi ends as NaN for {even}, and with a jitter of 0.1 ms for {jittery}");
 return even > 0 && jittery == 0 ? 0 : 1;
 X
 dotnet run --project "$work/phi.csproj"

@@ -6,13 +6,13 @@
 # memory, the end of the value that Compact copies is zeros. Nothing is thrown, and the record reads as found.
 # Addresses at the start of a page are safe.
 #
-# Needs the .NET SDK 10 and NuGet. Exit code 0: the behaviour is as described here. It takes under a minute.
+# Needs the .NET SDK 11 and NuGet. Exit code 0: the behaviour is as described here. It takes under a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cat >"$work/compaction.csproj" <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><AllowUnsafeBlocks>true</AllowUnsafeBlocks><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><AllowUnsafeBlocks>true</AllowUnsafeBlocks><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
   <ItemGroup><PackageReference Include="Microsoft.FASTER.Core" Version="[2.6.5]" /></ItemGroup>
 </Project>
 X

@@ -5,14 +5,14 @@
 # Recovering from that token throws. A program that deletes the checkpoint before it, or the log that it replays, on "success" has
 # nothing left to recover from. What helps: read the new checkpoint's files back before anything older is deleted.
 #
-# Needs the .NET SDK 10, and `unshare` (util-linux) for a small file system of its own. Exit code 0: the behaviour is as described
+# Needs the .NET SDK 11, and `unshare` (util-linux) for a small file system of its own. Exit code 0: the behaviour is as described
 # here. It takes under a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cat >"$work/full.csproj" <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
   <ItemGroup><PackageReference Include="Microsoft.FASTER.Core" Version="2.6.5" /></ItemGroup>
 </Project>
 X

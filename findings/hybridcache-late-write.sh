@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
-# Microsoft.Extensions.Caching.Hybrid 10.11.0: an awaited GetOrCreateAsync, and then an awaited RemoveAsync, can leave the value cached.
+# Microsoft.Extensions.Caching.Hybrid 11.0.1: an awaited GetOrCreateAsync, and then an awaited RemoveAsync, can leave the value cached.
 #
 # HybridCache gives a new value to its caller first, and calls SetAsync of the distributed cache afterwards, on another thread.
 # So the caller's next call can arrive there first. No distributed cache can put that right by keeping the order of its calls.
 # The script has one caller, and a distributed cache whose calls end at once. It counts the keys that outlive their removal.
 #
-# Needs the .NET SDK 10, NuGet and two cores. Exit code 0: the behaviour is as described here. It takes under a minute.
+# Needs the .NET SDK 11, NuGet and two cores. Exit code 0: the behaviour is as described here. It takes under a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cat >"$work/late.csproj" <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable></PropertyGroup>
   <ItemGroup>
-    <PackageReference Include="Microsoft.Extensions.Caching.Hybrid" Version="[10.11.0]" />
-    <PackageReference Include="Microsoft.Extensions.DependencyInjection" Version="[10.0.14]" />
+    <PackageReference Include="Microsoft.Extensions.Caching.Hybrid" Version="[11.0.1]" />
+    <PackageReference Include="Microsoft.Extensions.DependencyInjection" Version="[11.0.1]" />
   </ItemGroup>
 </Project>
 X
@@ -58,5 +58,5 @@ sealed class Shared : IDistributedCache
 }
 X
 dotnet build -c Release -o "$work/out" "$work" -v q --nologo >"$work/build.log" || { cat "$work/build.log"; exit 2; }
-echo "Microsoft.Extensions.Caching.Hybrid 10.11.0, .NET $(dotnet --version) (SDK)"
+echo "Microsoft.Extensions.Caching.Hybrid 11.0.1, .NET $(dotnet --version) (SDK)"
 dotnet "$work/out/late.dll"

@@ -1,21 +1,21 @@
 #!/usr/bin/env bash
-# Microsoft.Extensions.Caching.Hybrid 10.11.0: a removal by tag never reaches a server that has used the tag before.
+# Microsoft.Extensions.Caching.Hybrid 11.0.1: a removal by tag never reaches a server that has used the tag before.
 #
 # Two servers share one IDistributedCache. One calls RemoveByTagAsync, which writes the time of the removal into that cache.
 # The other has read the tag's time once, and does not read it again. It keeps answering with the removed entry.
 # This is not the known staleness of the local cache: that is switched off here, and each answer comes from the shared one.
 # A removal by key does reach the other server, and a server that starts after the removal by tag sees it too.
 #
-# Needs the .NET SDK 10 and NuGet. Exit code 0: the behaviour is as described here. It takes under a minute.
+# Needs the .NET SDK 11 and NuGet. Exit code 0: the behaviour is as described here. It takes under a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cat >"$work/tags.csproj" <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable></PropertyGroup>
   <ItemGroup>
-    <PackageReference Include="Microsoft.Extensions.Caching.Hybrid" Version="[10.11.0]" />
-    <PackageReference Include="Microsoft.Extensions.DependencyInjection" Version="[10.0.14]" />
+    <PackageReference Include="Microsoft.Extensions.Caching.Hybrid" Version="[11.0.1]" />
+    <PackageReference Include="Microsoft.Extensions.DependencyInjection" Version="[11.0.1]" />
   </ItemGroup>
 </Project>
 X
@@ -63,5 +63,5 @@ sealed class Shared : IDistributedCache
 }
 X
 dotnet build -c Release -o "$work/out" "$work" -v q --nologo >"$work/build.log" || { cat "$work/build.log"; exit 2; }
-echo "Microsoft.Extensions.Caching.Hybrid 10.11.0, .NET $(dotnet --version) (SDK)"
+echo "Microsoft.Extensions.Caching.Hybrid 11.0.1, .NET $(dotnet --version) (SDK)"
 dotnet "$work/out/tags.dll"

@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# ASP.NET Core 10.0: KeepAliveTimeout = Timeout.InfiniteTimeSpan closes idle connections after about a second.
+# ASP.NET Core 11.0: KeepAliveTimeout = Timeout.InfiniteTimeSpan closes idle connections after about a second.
 #
 # KestrelServerLimits accepts this value and turns it into TimeSpan.MaxValue. The deadline of an idle connection is the time now
 # plus this, which overflows into the past. So a server that wants to keep quiet connections for ever loses all of them.
 # 30 days work as expected.
 #
-# Needs the .NET SDK 10. Exit code 0: the behaviour is as described here. It takes under a minute.
+# Needs the .NET SDK 11. Exit code 0: the behaviour is as described here. It takes under a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cat >"$work/idle.csproj" <<'X'
 <Project Sdk="Microsoft.NET.Sdk.Web">
-  <PropertyGroup><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
 </Project>
 X
 cat >"$work/Program.cs" <<'X'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ASP.NET Core 10.0: a SocketTransportFactory with options of its own gives writers no memory.
+# ASP.NET Core 11.0: a SocketTransportFactory with options of its own gives writers no memory.
 #
 # Who puts something between Kestrel and its sockets makes a SocketTransportFactory, as its public constructor invites to:
 # new SocketTransportFactory(Options.Create(new SocketTransportOptions()), loggers). Kestrel's pool of memory is an internal
@@ -7,13 +7,13 @@
 # "Specified argument was out of the range of valid values. (Parameter 'writer')", and other writes rent memory without a pool.
 # Taking IOptions<SocketTransportOptions> from the host's services works as expected.
 #
-# Needs the .NET SDK 10. Exit code 0: the behaviour is as described here. It takes under a minute.
+# Needs the .NET SDK 11. Exit code 0: the behaviour is as described here. It takes under a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cat >"$work/sockets.csproj" <<'X'
 <Project Sdk="Microsoft.NET.Sdk.Web">
-  <PropertyGroup><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
 </Project>
 X
 cat >"$work/Program.cs" <<'X'

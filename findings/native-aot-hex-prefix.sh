@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# .NET 10, Native AOT: a setting of the garbage collector is ignored in silence if its number begins with "0x".
+# .NET 11, Native AOT: a setting of the garbage collector is ignored in silence if its number begins with "0x".
 #
 # Microsoft's pages write such variables with and without the prefix, and the ordinary runtime takes both. So a program
 # that is published natively loses its heap limit, and takes all the memory of its machine.
 #
-# Needs the .NET SDK 10 and gcc, on Linux x64. Exit code 0: the behaviour is as described here. It takes about a minute.
+# Needs the .NET SDK 11 and gcc, on Linux x64. Exit code 0: the behaviour is as described here. It takes about a minute.
 set -eu
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 cat >limit.csproj <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><PublishAot>true</PublishAot></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><PublishAot>true</PublishAot></PropertyGroup>
 </Project>
 X
 cat >Program.cs <<'X'
@@ -21,7 +21,7 @@ X
 dotnet publish -r linux-x64 -o out -v q --disable-build-servers
 out/limit version
 
-ordinary=$(DOTNET_GCHeapHardLimit=0x10000000 dotnet bin/Release/net10.0/linux-x64/limit.dll)
+ordinary=$(DOTNET_GCHeapHardLimit=0x10000000 dotnet bin/Release/net11.0/linux-x64/limit.dll)
 plain=$(DOTNET_GCHeapHardLimit=10000000 out/limit)
 prefixed=$(DOTNET_GCHeapHardLimit=0x10000000 out/limit)
 unlimited=$(out/limit)

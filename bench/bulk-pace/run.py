@@ -21,7 +21,7 @@ PERIOD_MICROSECONDS = 20_000
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
     <OutputType>Exe</OutputType>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
     <DefineConstants>{constants}</DefineConstants>
@@ -43,7 +43,7 @@ def build(checkout, folder):
     constants = "HAS_UPDATE_IN_STEPS" if (checkout / "src/Loom.Core/Records/BulkUpdates").exists() else ""
     (folder / "replica.csproj").write_text(PROJECT.format(source=HERE, checkout=checkout, constants=constants))
     subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
-    return folder / "bin/Release/net10.0/replica.dll"
+    return folder / "bin/Release/net11.0/replica.dll"
 
 
 def free_port():

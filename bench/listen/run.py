@@ -18,7 +18,7 @@ PORT = 23870
 START_SECONDS = 600
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
     <EnableDefaultItems>false</EnableDefaultItems>
@@ -35,7 +35,7 @@ def build(folder):
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "listen.csproj").write_text(PROJECT.format(here=HERE))
     subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
-    return folder / "bin/Release/net10.0/listen.dll"
+    return folder / "bin/Release/net11.0/listen.dll"
 
 
 def start(program, data, *more):

@@ -21,7 +21,7 @@ TURNS = 7
 PORT = 22400
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
     <ServerGarbageCollection>false</ServerGarbageCollection>
@@ -79,7 +79,7 @@ def build(checkout):
     constants = "HAS_LINQ" if (checkout / "src/Loom.Core/Records/Queries").exists() else ""
     (folder / "lists.csproj").write_text(PROJECT.format(source=HERE, checkout=checkout, constants=constants))
     subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
-    return folder / "bin/Release/net10.0/lists.dll"
+    return folder / "bin/Release/net11.0/lists.dll"
 
 
 @contextlib.contextmanager

@@ -7,7 +7,7 @@ import sys
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
     <OutputType>Exe</OutputType>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
     <DefineConstants>{constants}</DefineConstants>
@@ -38,7 +38,7 @@ def build(checkout, folder):
     constants = ";".join(name for name, path in FEATURES.items() if (checkout / path).exists())
     (folder / "side.csproj").write_text(PROJECT.format(source=source, checkout=checkout, constants=constants))
     subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
-    return folder / "bin/Release/net10.0/side.dll"
+    return folder / "bin/Release/net11.0/side.dll"
 
 
 if __name__ == "__main__":

@@ -40,7 +40,7 @@ class Packages(Case):
         (project / f"{project.name}.csproj").write_text(
             f"""<Project Sdk="{sdk}">
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework><OutputType>{kind}</OutputType>
+                <TargetFramework>net11.0</TargetFramework><OutputType>{kind}</OutputType>
                 <ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable><NuGetAudit>false</NuGetAudit>
                 <RestoreSources>{self.feed}</RestoreSources><RestorePackagesPath>{self.folder}/restored</RestorePackagesPath>
                 <RestoreFallbackFolders>{RESTORED}</RestoreFallbackFolders>
@@ -80,8 +80,8 @@ class Packages(Case):
     def test_each_library_holds_its_assembly_and_its_documentation(self):
         for name in LIBRARIES:
             files, _ = opened(self.feed, name)
-            self.assertIn(f"lib/net10.0/{name}.dll", files)
-            self.assertIn(f"lib/net10.0/{name}.xml", files)
+            self.assertIn(f"lib/net11.0/{name}.dll", files)
+            self.assertIn(f"lib/net11.0/{name}.xml", files)
 
     def test_users_do_not_compile_against_dotnext_or_faster(self):
         for name, hidden in ("Loom.Raft", "DotNext.Net.Cluster"), ("Loom.Jobs", "DotNext.Threading"), ("Loom.Store", "Microsoft.FASTER.Core"):
@@ -206,7 +206,7 @@ class Packages(Case):
 
     def test_the_tool_installs_and_serves(self):
         files, _ = opened(self.feed, "loom")
-        self.assertIn("tools/net10.0/any/loom.dll", files, "one package for all systems")
+        self.assertIn("tools/net11.0/any/loom.dll", files, "one package for all systems")
         tools = self.folder / "tools"
         own_cache = os.environ | {"NUGET_PACKAGES": str(self.folder / "cache")}
         run("dotnet", "tool", "install", "loom", "--prerelease", "--tool-path", tools, "--source", self.feed, cwd=self.folder, env=own_cache)
@@ -230,4 +230,4 @@ class Packages(Case):
         self.assertEqual(about.find("{*}repository").get("url"), f"https://{remote}.git")
         symbols, _ = opened(clone / "feed", "Loom.Raft", "snupkg")
         link = f'{{"/_/*":"https://raw.githubusercontent.com/OWNER/REPOSITORY/{commit}/*"}}'
-        self.assertTrue(link.encode() in symbols["lib/net10.0/Loom.Raft.pdb"], f"the symbols lack {link}")
+        self.assertTrue(link.encode() in symbols["lib/net11.0/Loom.Raft.pdb"], f"the symbols lack {link}")

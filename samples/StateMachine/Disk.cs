@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace LoomSamples;
 
 /// <summary>
-/// Flushes for Linux. .NET cannot flush a directory, and its flush of a file hides errors. Other systems get what .NET
-/// has, which is enough for development.
+/// Durable writes. .NET cannot flush a directory, so on Linux this class calls fsync for that. Other systems get what
+/// .NET has, which is enough for development.
 /// </summary>
 internal static class Disk
 {
@@ -14,7 +14,7 @@ internal static class Disk
     {
         using SafeFileHandle file = File.OpenHandle(path, FileMode.Create, FileAccess.Write);
         RandomAccess.Write(file, bytes, 0);
-        Flush(file, path);
+        RandomAccess.FlushToDisk(file);
     }
 
     public static void FlushDirectory(string path)
@@ -24,19 +24,10 @@ internal static class Disk
             const int readOnly = 0;
             int descriptor = Open(Encoding.UTF8.GetBytes(path + '\0'), readOnly);
             using SafeFileHandle directory = descriptor >= 0 ? new(descriptor, ownsHandle: true) : throw Failure(path);
-            Flush(directory, path);
-        }
-    }
-
-    private static void Flush(SafeFileHandle file, string path)
-    {
-        if (!OperatingSystem.IsLinux())
-        {
-            RandomAccess.FlushToDisk(file);
-        }
-        else if (Fsync(file) != 0)
-        {
-            throw Failure(path);
+            if (Fsync(directory) != 0)
+            {
+                throw Failure(path);
+            }
         }
     }
 

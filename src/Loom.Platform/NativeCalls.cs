@@ -64,9 +64,6 @@ internal static unsafe partial class NativeCalls
     public static nint ReadVector(SafeFileHandle file, void* vectors, int count, long offset, int flags) =>
         IsLinux ? C.preadv2(file, vectors, count, offset, flags) : throw Refused("preadv2");
 
-    public static int StatX(int directory, string path, int flags, uint mask, void* description) =>
-        IsLinux ? C.statx(directory, path, flags, mask, description) : throw Refused("statx");
-
     public static int StatVfs(string path, Span<ulong> description) =>
         IsLinux ? C.statvfs(path, description) : throw Refused("statvfs");
 
@@ -206,9 +203,6 @@ internal static unsafe partial class NativeCalls
 
         [LibraryImport("libc", SetLastError = true)]
         public static partial nint preadv2(SafeFileHandle file, void* vectors, int count, long offset, int flags);
-
-        [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
-        public static partial int statx(int directory, string path, int flags, uint mask, void* description);
 
         [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
         public static partial int statvfs(string path, Span<ulong> description);

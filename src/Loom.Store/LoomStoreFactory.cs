@@ -245,7 +245,6 @@ internal static class LoomStoreFactory
     private static void WarnAtStart(LoomOptions options, RaftNode node)
     {
         ILogger log = Log(options);
-        WatchedDirectory.Warn(options.DataDirectory, log);
 
         // These checks need the cluster's configuration. Before its cluster has formed, a member knows only its own
         // list.

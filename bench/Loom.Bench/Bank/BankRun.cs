@@ -20,7 +20,10 @@ internal sealed class BankRun(BankOptions options)
 
         if (cells.Count == 0)
         {
-            await Console.Error.WriteLineAsync("None of these systems runs any of these workloads. See --help.");
+            await Console.Error.WriteLineAsync(
+                "None of these systems runs any of these workloads. See --help.",
+                CancellationToken.None
+            );
             return 1;
         }
 
@@ -69,7 +72,7 @@ internal sealed class BankRun(BankOptions options)
         {
             foreach (BankSystem system in systems)
             {
-                await Console.Error.WriteLineAsync($"starting and loading {system.Title}");
+                await Console.Error.WriteLineAsync($"starting and loading {system.Title}", CancellationToken.None);
                 await system.StartAsync(token);
                 await system.LoadAsync(options.Records, token);
             }
@@ -132,7 +135,8 @@ internal sealed class BankRun(BankOptions options)
         await Console.Error.WriteLineAsync(
             Invariant(
                 $"{workload.Name}, {cell.System.Title}: {turn.PerSecond:N0}/s, CPU {turn.CpuMicrosecondsPerOperation:N0} µs, {turn.BytesPerOperation:N0} B, {turn.Failed} failed. {turn.FirstError}"
-            )
+            ),
+            CancellationToken.None
         );
     }
 }

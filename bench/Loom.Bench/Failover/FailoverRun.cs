@@ -90,7 +90,10 @@ internal static class FailoverRun
         using LabCluster cluster = new(store, Path.Combine(root, "cluster"));
         await using Trial trial = new(scenario, cluster, leader: number % 3);
         Outcome one = await trial.RunAsync(token);
-        await Console.Error.WriteLineAsync(Row(Invariant($"{scenario.Name} {number + 1}"), store, [one]));
+        await Console.Error.WriteLineAsync(
+            Row(Invariant($"{scenario.Name} {number + 1}"), store, [one]),
+            CancellationToken.None
+        );
         return one;
     }
 

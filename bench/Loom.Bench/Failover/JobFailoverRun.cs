@@ -55,7 +55,10 @@ internal static class JobFailoverRun
                     using LabProcesses cluster = new(Path.Combine(directory, "cluster"));
                     JobTrial trial = new(scenario, cluster, number % 3, Program.Numbers(parsed.GetValue(silences)!));
                     JobOutcome[] outcomes = await trial.RunAsync(token);
-                    await Console.Error.WriteLineAsync(string.Join('\n', Rows($"{name} {number + 1}", outcomes)));
+                    await Console.Error.WriteLineAsync(
+                        string.Join('\n', Rows($"{name} {number + 1}", outcomes)),
+                        CancellationToken.None
+                    );
                     all.AddRange(outcomes);
                 }
 

@@ -158,7 +158,7 @@ internal static class RecordKeyText
             bool isText = Rune.DecodeFromUtf8(rest, out Rune letter, out int length) == OperationStatus.Done;
             if (isText && IsVisible(letter))
             {
-                text.Append(letter.Value is '"' or '\\' ? "\\" : "").Append(letter.ToString());
+                text.Append(letter.Value is '"' or '\\' ? "\\" : "").Append(letter);
             }
             else
             {

@@ -1,4 +1,3 @@
-using System.Buffers;
 using MessagePack;
 
 namespace Loom.Core.Commands;
@@ -9,23 +8,17 @@ namespace Loom.Core.Commands;
 /// </summary>
 internal static class CommandFields
 {
-    public static KeyRange ReadRange(ref MessagePackReader reader)
+    public static KeyRange ReadRange(ref SliceReader reader)
     {
         ReadOnlyMemory<byte> start = ReadBytes(ref reader);
         return new KeyRange(start, ReadBytes(ref reader));
     }
 
-    /// <summary>
-    /// Reads a byte string as a slice of the payload. A sequence over one block of memory has only one segment.
-    /// </summary>
-    public static ReadOnlyMemory<byte> ReadBytes(ref MessagePackReader reader)
-    {
-        ReadOnlySequence<byte> bytes = reader.ReadBytes()
-            ?? throw new CommandFormatException("Nil where bytes belong.");
-        return bytes.First;
-    }
+    /// <summary>Reads a byte string as a slice of the payload.</summary>
+    public static ReadOnlyMemory<byte> ReadBytes(ref SliceReader reader) =>
+        reader.TryReadNil() ? throw new CommandFormatException("Nil where bytes belong.") : reader.ReadSlice();
 
-    public static int ReadFlags(ref MessagePackReader reader, int known)
+    public static int ReadFlags(ref SliceReader reader, int known)
     {
         int flags = reader.ReadInt32();
         return (flags & ~known) == 0
@@ -33,7 +26,7 @@ internal static class CommandFields
             : throw new CommandFormatException($"Flags {flags} are not known to this version.", isUnknownVersion: true);
     }
 
-    public static int ReadCount(ref MessagePackReader reader, int limit)
+    public static int ReadCount(ref SliceReader reader, int limit)
     {
         int count = reader.ReadArrayHeader();
         return count <= limit
@@ -41,7 +34,7 @@ internal static class CommandFields
             : throw new CommandFormatException($"{count} elements in a list of at most {limit}.");
     }
 
-    public static void Expect(ref MessagePackReader reader, int fields, string what)
+    public static void Expect(ref SliceReader reader, int fields, string what)
     {
         int count = reader.ReadArrayHeader();
         if (count != fields)
@@ -54,7 +47,7 @@ internal static class CommandFields
     }
 
     /// <summary>Reads the number of an enum's member, whose known members are numbered without gaps.</summary>
-    public static int ReadChoice(ref MessagePackReader reader, int first, int last, string what)
+    public static int ReadChoice(ref SliceReader reader, int first, int last, string what)
     {
         int choice = reader.ReadInt32();
         return choice >= first && choice <= last

@@ -25,7 +25,7 @@ internal static class OperationReader
     {
         try
         {
-            MessagePackReader reader = new(bytes);
+            SliceReader reader = new(bytes);
             int room = Math.Min(bytes.Length / MinElementBytes, OperationLimits.MaxOperations);
             Operation operation = ReadOperation(ref reader, OperationLimits.MaxNesting, ref room);
             return reader.End ? operation : throw new CommandFormatException("Bytes follow the operation.");
@@ -37,15 +37,15 @@ internal static class OperationReader
     }
 
     /// <summary>Decodes the outermost transaction of a log entry.</summary>
-    public static Transaction ReadTransaction(ref MessagePackReader reader)
+    public static Transaction ReadTransaction(ref SliceReader reader)
     {
-        int room = (int)(reader.Sequence.Length / MinElementBytes);
+        int room = reader.Length / MinElementBytes;
         return ReadTransaction(ref reader, OperationLimits.MaxNesting, ref room);
     }
 
-    public static PutOperation ReadPut(ref MessagePackReader reader)
+    public static PutOperation ReadPut(ref SliceReader reader)
     {
-        bool isIndexed = reader.CreatePeekReader().ReadArrayHeader() == 5;
+        bool isIndexed = reader.PeekArrayHeader() == 5;
         Expect(ref reader, isIndexed ? 5 : 4, "put");
         int flags = ReadFlags(ref reader, 31);
         ReadOnlyMemory<byte> key = ReadBytes(ref reader);
@@ -62,7 +62,7 @@ internal static class OperationReader
         };
     }
 
-    public static DeleteOperation ReadDelete(ref MessagePackReader reader)
+    public static DeleteOperation ReadDelete(ref SliceReader reader)
     {
         Expect(ref reader, 3, "delete");
         int flags = ReadFlags(ref reader, 1);
@@ -74,16 +74,16 @@ internal static class OperationReader
     /// only bounds the recursion, and <paramref name="room"/> bounds the allocated elements to what the payload can
     /// hold.
     /// </summary>
-    private static Transaction ReadTransaction(ref MessagePackReader reader, int nesting, ref int room)
+    private static Transaction ReadTransaction(ref SliceReader reader, int nesting, ref int room)
     {
-        int fields = reader.CreatePeekReader().ReadArrayHeader();
+        int fields = reader.PeekArrayHeader();
         bool hasMore = nesting == OperationLimits.MaxNesting && fields == 6;
         bool hasBacklogRole = hasMore || fields == 4;
         Expect(ref reader, hasBacklogRole ? fields : 3, "transaction");
         Compare[] compares = ReadElements<Compare>(ref reader, nesting, ref room);
         for (int i = 0; i < compares.Length; i++)
         {
-            bool hasSource = reader.CreatePeekReader().ReadArrayHeader() == 7;
+            bool hasSource = reader.PeekArrayHeader() == 7;
             Expect(ref reader, hasSource ? 7 : 6, "compare");
             int target = ReadChoice(ref reader, 0, (int)CompareTarget.Count, "condition");
             int result = ReadChoice(ref reader, 0, (int)CompareOperator.NotEqual, "operator");
@@ -114,7 +114,7 @@ internal static class OperationReader
         };
     }
 
-    private static TurnRequest ReadTurn(ref MessagePackReader reader)
+    private static TurnRequest ReadTurn(ref SliceReader reader)
     {
         Expect(ref reader, 3, "turn");
         long ticket = reader.ReadInt64();
@@ -139,14 +139,14 @@ internal static class OperationReader
         return new TurnRequest(ticket, step, keys);
     }
 
-    private static T[] ReadElements<T>(ref MessagePackReader reader, int nesting, ref int room)
+    private static T[] ReadElements<T>(ref SliceReader reader, int nesting, ref int room)
     {
         int count = ReadCount(ref reader, Math.Min(room, nesting == 0 ? 0 : OperationLimits.MaxOperations));
         room -= count;
         return count == 0 ? [] : new T[count];
     }
 
-    private static Operation[] ReadOperations(ref MessagePackReader reader, int nesting, ref int room)
+    private static Operation[] ReadOperations(ref SliceReader reader, int nesting, ref int room)
     {
         Operation[] operations = ReadElements<Operation>(ref reader, nesting, ref room);
         for (int i = 0; i < operations.Length; i++)
@@ -157,7 +157,7 @@ internal static class OperationReader
         return operations;
     }
 
-    private static Operation ReadOperation(ref MessagePackReader reader, int nesting, ref int room)
+    private static Operation ReadOperation(ref SliceReader reader, int nesting, ref int room)
     {
         Expect(ref reader, 2, "operation");
         int tag = reader.ReadInt32();
@@ -176,9 +176,9 @@ internal static class OperationReader
         };
     }
 
-    private static RangeQuery ReadQuery(ref MessagePackReader reader, bool isAlone)
+    private static RangeQuery ReadQuery(ref SliceReader reader, bool isAlone)
     {
-        bool hasScan = reader.CreatePeekReader().ReadArrayHeader() == 12;
+        bool hasScan = reader.PeekArrayHeader() == 12;
         if (hasScan && !isAlone)
         {
             // The limit on the size of a step would not hold for a request with thousands of them.
@@ -205,20 +205,17 @@ internal static class OperationReader
         };
     }
 
-    private static ScanRequest ReadScan(ref MessagePackReader reader) =>
+    private static ScanRequest ReadScan(ref SliceReader reader) =>
         ScanRequest.Read(ReadBytes(ref reader).Span)
         ?? throw new CommandFormatException(
             "The step of a query cannot be read, or has more than about 15,000 terms. Use fewer conditions and shorter lists.",
             isUnknownVersion: false
         );
 
-    private static ConflictOperation ReadConflict(ref MessagePackReader reader)
-    {
-        reader.ReadNil();
-        return new();
-    }
+    private static ConflictOperation ReadConflict(ref SliceReader reader) =>
+        reader.TryReadNil() ? new() : throw new CommandFormatException("The body of a conflict must be nil.");
 
-    private static IndexOperation ReadIndexOperation(ref MessagePackReader reader)
+    private static IndexOperation ReadIndexOperation(ref SliceReader reader)
     {
         Expect(ref reader, 7, "index operation");
         IndexAction action = (IndexAction)ReadChoice(ref reader, 0, (int)IndexAction.IndexRecord, "action on an index");

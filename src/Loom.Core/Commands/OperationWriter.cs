@@ -1,6 +1,7 @@
 using System.Buffers;
 using Loom.Core.Model;
 using MessagePack;
+using SerializerFoundation;
 
 namespace Loom.Core.Commands;
 
@@ -42,45 +43,45 @@ internal static class OperationWriter
             _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };
         ArrayBufferWriter<byte> buffer = new(dataBytes + FieldBytes);
-        MessagePackWriter writer = new(buffer);
+        BufferWriterWriteBuffer writer = new(buffer);
         WriteTagged(ref writer, operation, isOutermost: true);
         writer.Flush();
         return buffer.WrittenMemory;
     }
 
-    public static void Write(ref MessagePackWriter writer, PutOperation put)
+    public static void Write(ref BufferWriterWriteBuffer writer, PutOperation put)
     {
         writer.WriteArrayHeader(put.RequiredIndexes.IsEmpty ? 4 : 5);
-        writer.Write(
+        writer.WriteInt32(
             (put.IncludePrevious ? 1 : 0)
                 | (put.KeepValue ? 2 : 0)
                 | (put.KeepLease ? 4 : 0)
                 | (put.Adds ? 8 : 0)
                 | (put.StampsDate ? 16 : 0)
         );
-        writer.Write(put.Key.Span);
-        writer.Write(put.Value.Span);
-        writer.Write(put.Lease.Number);
+        writer.WriteBinary(put.Key.Span);
+        writer.WriteBinary(put.Value.Span);
+        writer.WriteInt64(put.Lease.Number);
         if (!put.RequiredIndexes.IsEmpty)
         {
-            writer.Write(put.RequiredIndexes.Span);
+            writer.WriteBinary(put.RequiredIndexes.Span);
         }
     }
 
-    public static void Write(ref MessagePackWriter writer, DeleteOperation delete)
+    public static void Write(ref BufferWriterWriteBuffer writer, DeleteOperation delete)
     {
         writer.WriteArrayHeader(3);
-        writer.Write(delete.IncludePrevious ? 1 : 0);
+        writer.WriteInt32(delete.IncludePrevious ? 1 : 0);
         Write(ref writer, delete.Range);
     }
 
-    private static void Write(ref MessagePackWriter writer, KeyRange range)
+    private static void Write(ref BufferWriterWriteBuffer writer, KeyRange range)
     {
-        writer.Write(range.Start.Span);
-        writer.Write(range.End.Span);
+        writer.WriteBinary(range.Start.Span);
+        writer.WriteBinary(range.End.Span);
     }
 
-    public static void Write(ref MessagePackWriter writer, Transaction transaction, bool isOutermost)
+    public static void Write(ref BufferWriterWriteBuffer writer, Transaction transaction, bool isOutermost)
     {
         bool hasMore = isOutermost && (transaction.IsGroup || transaction.Turn is not null);
         bool hasBacklogRole = hasMore || transaction.BacklogRole != BacklogRole.None;
@@ -89,14 +90,14 @@ internal static class OperationWriter
         foreach (Compare compare in transaction.Compares.Each())
         {
             writer.WriteArrayHeader(compare.Source == RangeSource.Keys ? 6 : 7);
-            writer.Write((int)compare.Target);
-            writer.Write((int)compare.Operator);
+            writer.WriteInt32((int)compare.Target);
+            writer.WriteInt32((int)compare.Operator);
             Write(ref writer, compare.Range);
-            writer.Write(compare.Number);
-            writer.Write(compare.Value.Span);
+            writer.WriteInt64(compare.Number);
+            writer.WriteBinary(compare.Value.Span);
             if (compare.Source != RangeSource.Keys)
             {
-                writer.Write((int)compare.Source);
+                writer.WriteInt32((int)compare.Source);
             }
         }
 
@@ -104,17 +105,17 @@ internal static class OperationWriter
         Write(ref writer, transaction.Failure);
         if (hasBacklogRole)
         {
-            writer.Write((int)transaction.BacklogRole);
+            writer.WriteInt32((int)transaction.BacklogRole);
         }
 
         if (hasMore)
         {
-            writer.Write(transaction.IsGroup);
+            writer.WriteBoolean(transaction.IsGroup);
             Write(ref writer, transaction.Turn);
         }
     }
 
-    private static void Write(ref MessagePackWriter writer, TurnRequest? turn)
+    private static void Write(ref BufferWriterWriteBuffer writer, TurnRequest? turn)
     {
         if (turn is null)
         {
@@ -123,8 +124,8 @@ internal static class OperationWriter
         }
 
         writer.WriteArrayHeader(3);
-        writer.Write(turn.Ticket);
-        writer.Write((int)turn.Step);
+        writer.WriteInt64(turn.Ticket);
+        writer.WriteInt32((int)turn.Step);
         writer.WriteArrayHeader(2 * turn.Keys.Count);
         foreach (KeyRange key in turn.Keys)
         {
@@ -132,7 +133,7 @@ internal static class OperationWriter
         }
     }
 
-    private static void Write(ref MessagePackWriter writer, IReadOnlyList<Operation> operations)
+    private static void Write(ref BufferWriterWriteBuffer writer, IReadOnlyList<Operation> operations)
     {
         writer.WriteArrayHeader(operations.Count);
         foreach (Operation operation in operations.Each())
@@ -141,33 +142,33 @@ internal static class OperationWriter
         }
     }
 
-    private static void WriteTagged(ref MessagePackWriter writer, Operation operation, bool isOutermost)
+    private static void WriteTagged(ref BufferWriterWriteBuffer writer, Operation operation, bool isOutermost)
     {
         writer.WriteArrayHeader(2);
         switch (operation)
         {
             case PutOperation put:
-                writer.Write(1);
+                writer.WriteInt32(1);
                 Write(ref writer, put);
                 break;
             case DeleteOperation delete:
-                writer.Write(2);
+                writer.WriteInt32(2);
                 Write(ref writer, delete);
                 break;
             case RangeOperation range:
-                writer.Write(3);
+                writer.WriteInt32(3);
                 Write(ref writer, range.Query);
                 break;
             case IndexOperation change:
-                writer.Write(6);
+                writer.WriteInt32(6);
                 Write(ref writer, change);
                 break;
             case ConflictOperation:
-                writer.Write(5);
+                writer.WriteInt32(5);
                 writer.WriteNil();
                 break;
             case NestedOperation nested:
-                writer.Write(4);
+                writer.WriteInt32(4);
                 Write(ref writer, nested.Transaction, isOutermost);
                 break;
             default:
@@ -175,35 +176,35 @@ internal static class OperationWriter
         }
     }
 
-    private static void Write(ref MessagePackWriter writer, RangeQuery query)
+    private static void Write(ref BufferWriterWriteBuffer writer, RangeQuery query)
     {
         writer.WriteArrayHeader(query.Scan is null ? 11 : 12);
-        writer.Write(
+        writer.WriteInt32(
             (query.KeysOnly ? 1 : 0) | (query.CountOnly ? 2 : 0) | (query.SkipsCount ? 4 : 0) | ((int)query.Source << 3)
         );
         Write(ref writer, query.Range);
-        writer.Write(query.Limit);
-        writer.Write(query.Revision.Number);
-        writer.Write((byte)query.SortOrder);
-        writer.Write((byte)query.SortTarget);
-        writer.Write(query.MinModRevision.Number);
-        writer.Write(query.MaxModRevision.Number);
-        writer.Write(query.MinCreateRevision.Number);
-        writer.Write(query.MaxCreateRevision.Number);
+        writer.WriteInt64(query.Limit);
+        writer.WriteInt64(query.Revision.Number);
+        writer.WriteByte((byte)query.SortOrder);
+        writer.WriteByte((byte)query.SortTarget);
+        writer.WriteInt64(query.MinModRevision.Number);
+        writer.WriteInt64(query.MaxModRevision.Number);
+        writer.WriteInt64(query.MinCreateRevision.Number);
+        writer.WriteInt64(query.MaxCreateRevision.Number);
         if (query.Scan is { } scan)
         {
-            writer.Write(scan.Write().AsSpan());
+            writer.WriteBinary(scan.Write().AsSpan());
         }
     }
 
-    private static void Write(ref MessagePackWriter writer, IndexOperation change)
+    private static void Write(ref BufferWriterWriteBuffer writer, IndexOperation change)
     {
         writer.WriteArrayHeader(7);
-        writer.Write((int)change.Action);
-        writer.Write(change.Map.Span);
-        writer.Write(change.Index.Span);
-        writer.Write(change.Text.Span);
+        writer.WriteInt32((int)change.Action);
+        writer.WriteBinary(change.Map.Span);
+        writer.WriteBinary(change.Index.Span);
+        writer.WriteBinary(change.Text.Span);
         Write(ref writer, change.Records);
-        writer.Write(change.Version);
+        writer.WriteInt32(change.Version);
     }
 }

@@ -22,7 +22,6 @@ internal static class StoreEvents
     public static readonly EventId AlarmRaised = new(3012, nameof(AlarmRaised));
     public static readonly EventId AlarmOver = new(3013, nameof(AlarmOver));
     public static readonly EventId TokenUseRetried = new(3014, nameof(TokenUseRetried));
-    public static readonly EventId DirectoryWatched = new(3015, nameof(DirectoryWatched));
     public static readonly EventId ConfigurationComplete = new(3016, nameof(ConfigurationComplete));
     public static readonly EventId ConfigurationAwaited = new(3017, nameof(ConfigurationAwaited));
     public static readonly EventId CampaignFailed = new(3018, nameof(CampaignFailed));

@@ -54,7 +54,8 @@ internal static class SourceLines
 
         if (isOfContext && (property.IsRequired || property.AssociatedParameter is not null))
         {
-            // The code of a context passes its own default for each parameter, and for each init or required property.
+            // The code of a context passes its own default for each parameter, and for each required property.
+            // One that was compiled for .NET 10 or earlier also does that for each init property.
             string literal =
                 value is { } json ? ConstantOf(property, json)
                 : type == typeof(string) ? "\"\""

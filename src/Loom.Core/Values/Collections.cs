@@ -156,7 +156,11 @@ internal static class Collections
         return new(
             type.GetElementType() ?? sequence?.GenericTypeArguments[0] ?? typeof(object),
             Array.Find(type.GetProperties(), property => property.Name is "Comparer" or "KeyComparer"),
-            Array.Exists(interfaces, one => one == typeof(IDictionary) || TypeFacts.Is(one, typeof(ISet<>)))
+            Array.Exists(interfaces, one =>
+                one == typeof(IDictionary)
+                || TypeFacts.Is(one, typeof(ISet<>))
+                || TypeFacts.Is(one, typeof(IReadOnlySet<>))
+            )
         );
     }
 

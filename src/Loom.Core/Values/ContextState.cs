@@ -15,7 +15,7 @@ internal static class ContextState
     /// <summary>Returns the same metadata with those rules. Metadata that is not a context's own stays as it is.</summary>
     public static JsonTypeInfo<T> Of<T>(JsonTypeInfo<T> type) =>
         type is { OriginatingResolver: JsonSerializerContext, IsReadOnly: true }
-            ? (JsonTypeInfo<T>)Changed.GetValue(type.Options, Change).GetTypeInfo(typeof(T))
+            ? Changed.GetValue(type.Options, Change).GetTypeInfo<T>()
             : type;
 
     private static JsonSerializerOptions Change(JsonSerializerOptions options)

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
+using System.Numerics;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -138,7 +139,7 @@ internal sealed class StateComparer(ValueFormat format)
             ),
 
             // Tuples and options. Their Equals would ask that of the application's types in them.
-            _ when type.IsGenericType => CompareFields(put, read),
+            _ when type.IsGenericType && !TypeFacts.Is(type, typeof(Complex<>)) => CompareFields(put, read),
             _ when put.Equals(read) => null,
             _ => CompareFields(put, read) switch
             {

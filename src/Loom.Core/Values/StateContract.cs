@@ -45,6 +45,7 @@ internal sealed class StateContract
     public static bool Covers(JsonTypeInfo type) =>
         type is { Kind: JsonTypeInfoKind.Object, Type.IsAbstract: false }
         && !TypeFacts.IsOfRuntime(type.Type)
+        && !TypeFacts.IsUnionOfFSharp(type)
         && !Array.Exists(StateField.Of(type.Type), field => TypeFacts.IsOfRuntime(field.Field.DeclaringType!));
 
     /// <summary>
@@ -247,7 +248,9 @@ internal sealed class StateContract
         }
 
         string usual = char.ToUpperInvariant(field.BareName[0]) + field.BareName[1..];
-        string name = type.Options.PropertyNamingPolicy?.ConvertName(usual) ?? usual;
+        JsonNamingPolicyAttribute? own = field.Find<JsonNamingPolicyAttribute>()
+            ?? type.Type.GetCustomAttribute<JsonNamingPolicyAttribute>(inherit: false);
+        string name = (own?.NamingPolicy ?? type.Options.PropertyNamingPolicy)?.ConvertName(usual) ?? usual;
         return type.Properties.Any(member => member.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             ? $"{TypeFacts.NameOf(field.Field.DeclaringType!)}.{name}"
             : name;

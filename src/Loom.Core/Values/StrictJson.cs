@@ -13,7 +13,7 @@ internal static class StrictJson
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Changed = [];
 
     public static JsonTypeInfo<T> Of<T>(JsonTypeInfo<T> type) =>
-        (JsonTypeInfo<T>)Changed.GetValue(type.Options, Change).GetTypeInfo(typeof(T));
+        Changed.GetValue(type.Options, Change).GetTypeInfo<T>();
 
     private static JsonSerializerOptions Change(JsonSerializerOptions options)
     {

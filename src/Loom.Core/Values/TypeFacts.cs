@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Loom.Core.Values;
 
@@ -47,6 +48,25 @@ internal static class TypeFacts
         || type.Namespace is "System"
         || type.Namespace?.StartsWith("System.", StringComparison.Ordinal) == true
         || type.Namespace?.StartsWith("Microsoft.FSharp.", StringComparison.Ordinal) == true;
+
+    /// <summary>Whether the serializer writes a type as a union of F#. Its metadata calls that an object, and lists no cases.</summary>
+    public static bool IsUnionOfFSharp(JsonTypeInfo type) =>
+        type.Kind == JsonTypeInfoKind.Object
+        && !IsOfRuntime(type.Type)
+        && (IsMarkedAsUnion(type.Type) || IsMarkedAsUnion(type.Type.BaseType));
+
+    /// <summary>The compiler of F# marks a union with <c>[CompilationMapping(SourceConstructFlags.SumType)]</c>.</summary>
+    private static bool IsMarkedAsUnion(Type? type)
+    {
+        const int KindMask = 31;
+        const int SumType = 1;
+        return type is not null
+            && type.CustomAttributes.Any(one =>
+                one.AttributeType.FullName == "Microsoft.FSharp.Core.CompilationMappingAttribute"
+                && one.ConstructorArguments is [{ Value: int flags }, ..]
+                && (flags & KindMask) == SumType
+            );
+    }
 
     /// <summary>Whether a type coordinates threads, as a lock or a semaphore does. Its state is no data.</summary>
     public static bool IsLock(Type type) => type.Namespace == "System.Threading";

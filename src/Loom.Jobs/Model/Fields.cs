@@ -1,5 +1,9 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
+using Loom.Core.Commands;
 using MessagePack;
+using SerializerFoundation;
+using SerializerFoundation.CodeAnalysis;
 
 namespace Loom.Jobs;
 
@@ -13,6 +17,8 @@ namespace Loom.Jobs;
 /// <para>The bytes are MessagePack values: the format, and then the number and the value of each field that is set. A
 /// field's number is its position in the layout function, so add fields only at the end.</para>
 /// </remarks>
+[NonCopyable]
+[SuppressMessage("Design", "CA1001", Justification = "The reader and the writer rent no memory.")]
 internal ref struct Fields
 {
     private const int Format = 0x4A01;
@@ -20,8 +26,8 @@ internal ref struct Fields
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? buffer;
 
-    private MessagePackWriter writer;
-    private MessagePackReader reader;
+    private BufferWriterWriteBuffer writer;
+    private SliceReader reader;
     private bool isReading;
     private byte number;
 
@@ -36,8 +42,8 @@ internal ref struct Fields
 
         ArrayBufferWriter<byte> bytes = buffer;
         bytes.ResetWrittenCount();
-        Fields fields = new() { writer = new MessagePackWriter(bytes) };
-        fields.writer.Write(Format);
+        Fields fields = new() { writer = new BufferWriterWriteBuffer(bytes) };
+        fields.writer.WriteInt32(Format);
         layout(ref fields, record);
         fields.writer.Flush();
         return bytes.WrittenSpan.ToArray();
@@ -52,7 +58,7 @@ internal ref struct Fields
     {
         try
         {
-            Fields fields = new() { reader = new MessagePackReader(bytes), isReading = true };
+            Fields fields = new() { reader = new SliceReader(bytes), isReading = true };
             T record = new();
             if (fields.reader.ReadInt32() == Format)
             {
@@ -61,12 +67,7 @@ internal ref struct Fields
             }
         }
         catch (Exception exception)
-            when (exception
-                    is MessagePackSerializationException
-                        or EndOfStreamException
-                        or OverflowException
-                        or ArgumentException
-            ) { }
+            when (exception is MessagePackSerializationException or OverflowException or ArgumentException) { }
 
         return null;
     }
@@ -80,7 +81,7 @@ internal ref struct Fields
                 return reader.ReadInt64();
             }
 
-            writer.Write(value);
+            writer.WriteInt64(value);
         }
 
         return value;
@@ -95,7 +96,7 @@ internal ref struct Fields
                 return reader.ReadString();
             }
 
-            writer.Write(value);
+            writer.WriteString(value);
         }
 
         return value;
@@ -107,10 +108,10 @@ internal ref struct Fields
         {
             if (isReading)
             {
-                return reader.ReadBytes()?.First ?? default;
+                return reader.TryReadNil() ? default : reader.ReadSlice();
             }
 
-            writer.Write(value.Span);
+            writer.WriteBinary(value.Span);
         }
 
         return value;
@@ -134,12 +135,12 @@ internal ref struct Fields
         number++;
         if (isReading)
         {
-            return !reader.End && reader.NextCode == number && reader.ReadByte() == number;
+            return reader.TryPeek(out byte code) && code == number && reader.ReadByte() == number;
         }
 
         if (isSet)
         {
-            writer.Write(number);
+            writer.WriteByte(number);
         }
 
         return isSet;

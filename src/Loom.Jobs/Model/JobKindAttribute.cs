@@ -77,15 +77,19 @@ public sealed class JobKindAttribute(string name) : Attribute
         };
 
         /// <summary>
-        /// The topmost base class that has a <c>JsonDerivedType</c> attribute, or null if the type has no such base.
+        /// The topmost base class whose attributes list or infer its derived types, or null if the type has no such base.
         /// </summary>
         public static readonly Type? PolymorphicBase = PolymorphicBaseOf(typeof(T));
 
         private static Type? PolymorphicBaseOf(Type type) =>
             type.BaseType is not { } parent
                 ? null
-                : PolymorphicBaseOf(parent)
-                    ?? (parent.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false) ? parent : null);
+                : PolymorphicBaseOf(parent) ?? (HasDerivedTypes(parent) ? parent : null);
+
+        private static bool HasDerivedTypes(Type type) =>
+            type.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false)
+            || type.GetCustomAttribute<JsonPolymorphicAttribute>(inherit: false)
+                is { InferClosedTypePolymorphism: true };
 
         private static bool IsOwn(Type type) =>
             type is { IsGenericType: false, IsArray: false, Name: not ['<', ..] }

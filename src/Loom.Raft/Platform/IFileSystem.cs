@@ -67,8 +67,7 @@ internal interface IFile : IDisposable
     void Allocate(long length);
 
     /// <summary>
-    /// Makes the file's data durable. It calls fdatasync directly, because the flush of .NET 10 hides errors. It throws
-    /// on any error, and the caller must not retry (rule L1).
+    /// Makes the file's data durable with fdatasync. It throws on any error, and the caller must not retry (rule L1).
     /// </summary>
     void Flush();
 }

@@ -3,10 +3,9 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// The <see cref="IFileSystem"/> for real files. It calls fdatasync and fsync itself, because in .NET 10.0.12
-/// <c>RandomAccess.FlushToDisk</c> and <c>FileStream.Flush(true)</c> return normally when fsync fails with EIO or
-/// ENOSPC. A log that trusted them would acknowledge writes that are on no disk (rule L1,
-/// docs/decisions/0003-durable-log.md).
+/// The <see cref="IFileSystem"/> for real files. It calls fdatasync and fsync itself, because .NET has no fdatasync
+/// and cannot flush a directory. Each error of theirs is thrown: a log that missed one would acknowledge writes that
+/// are on no disk (rule L1, docs/decisions/0003-durable-log.md).
 /// </summary>
 internal sealed class PosixFileSystem : IFileSystem
 {

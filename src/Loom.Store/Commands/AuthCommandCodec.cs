@@ -3,6 +3,7 @@ using Loom.Core.Commands;
 using Loom.Core.Model;
 using Loom.Store.Model;
 using MessagePack;
+using SerializerFoundation;
 
 namespace Loom.Store.Commands;
 
@@ -31,19 +32,19 @@ internal static class AuthCommandCodec
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    public static void Write(ref MessagePackWriter writer, Command command)
+    public static void Write(ref BufferWriterWriteBuffer writer, Command command)
     {
         switch (command)
         {
             case AuthSwitchCommand one:
                 writer.WriteArrayHeader(1);
-                writer.Write(one.Enables ? 1 : 0);
+                writer.WriteInt32(one.Enables ? 1 : 0);
                 break;
             case UserAddCommand user:
                 writer.WriteArrayHeader(3);
-                writer.Write(user.HasPassword ? 1 : 0);
+                writer.WriteInt32(user.HasPassword ? 1 : 0);
                 WriteName(ref writer, user.Name);
-                writer.Write(user.PasswordHash.Span);
+                writer.WriteBinary(user.PasswordHash.Span);
                 break;
             case UserDeleteCommand user:
                 writer.WriteArrayHeader(1);
@@ -52,32 +53,32 @@ internal static class AuthCommandCodec
             case UserPasswordCommand user:
                 writer.WriteArrayHeader(2);
                 WriteName(ref writer, user.Name);
-                writer.Write(user.PasswordHash.Span);
+                writer.WriteBinary(user.PasswordHash.Span);
                 break;
             case UserRoleCommand role:
                 writer.WriteArrayHeader(3);
-                writer.Write(role.Grants ? 1 : 0);
+                writer.WriteInt32(role.Grants ? 1 : 0);
                 WriteName(ref writer, role.User);
                 WriteName(ref writer, role.Role);
                 break;
             case RoleCommand role:
                 writer.WriteArrayHeader(2);
-                writer.Write(role.Adds ? 1 : 0);
+                writer.WriteInt32(role.Adds ? 1 : 0);
                 WriteName(ref writer, role.Name);
                 break;
             case RolePermissionCommand role:
                 writer.WriteArrayHeader(5);
-                writer.Write(role.Grants ? 1 : 0);
+                writer.WriteInt32(role.Grants ? 1 : 0);
                 WriteName(ref writer, role.Role);
-                writer.Write((byte)role.Permission.Kind);
-                writer.Write(role.Permission.Range.Start.Span);
-                writer.Write(role.Permission.Range.End.Span);
+                writer.WriteByte((byte)role.Permission.Kind);
+                writer.WriteBinary(role.Permission.Range.Start.Span);
+                writer.WriteBinary(role.Permission.Range.End.Span);
                 break;
             case AuthenticateCommand token:
                 writer.WriteArrayHeader(3);
                 WriteName(ref writer, token.User);
-                writer.Write(token.TokenDigest.Span);
-                writer.Write(token.AuthRevision);
+                writer.WriteBinary(token.TokenDigest.Span);
+                writer.WriteInt64(token.AuthRevision);
                 break;
             case TokenUseCommand uses:
                 writer.WriteArrayHeader(uses.Uses.Count);
@@ -85,16 +86,16 @@ internal static class AuthCommandCodec
                 {
                     writer.WriteArrayHeader(4);
                     WriteName(ref writer, use.Token.User);
-                    writer.Write(use.Digest.Span);
-                    writer.Write(use.Token.Revision);
-                    writer.Write(use.Token.Index);
+                    writer.WriteBinary(use.Digest.Span);
+                    writer.WriteInt64(use.Token.Revision);
+                    writer.WriteInt64(use.Token.Index);
                 }
 
                 break;
             case AuditNoteCommand note:
                 writer.WriteArrayHeader(5);
                 WriteName(ref writer, note.Operation);
-                writer.Write((byte)note.Actor);
+                writer.WriteByte((byte)note.Actor);
                 WriteName(ref writer, note.User);
                 WriteName(ref writer, note.Member);
                 WriteName(ref writer, note.Text);
@@ -107,7 +108,7 @@ internal static class AuthCommandCodec
     /// <summary>
     /// Decodes the body of a command, or returns null if its kind is not one that this class handles.
     /// </summary>
-    public static Command? Read(ref MessagePackReader reader, int kind)
+    public static Command? Read(ref SliceReader reader, int kind)
     {
         switch (kind)
         {
@@ -164,10 +165,10 @@ internal static class AuthCommandCodec
         }
     }
 
-    public static void WriteName(ref MessagePackWriter writer, string name) =>
-        writer.Write(Encoding.UTF8.GetBytes(name));
+    public static void WriteName(ref BufferWriterWriteBuffer writer, string name) =>
+        writer.WriteBinary(Encoding.UTF8.GetBytes(name));
 
-    public static string ReadName(ref MessagePackReader reader)
+    public static string ReadName(ref SliceReader reader)
     {
         // The decoder accepts the greatest length that was ever proposed. A name that is merely too long for a user is
         // then refused by a rule, and not as a damaged command.
@@ -179,7 +180,7 @@ internal static class AuthCommandCodec
             );
     }
 
-    private static TokenUse[] ReadUses(ref MessagePackReader reader)
+    private static TokenUse[] ReadUses(ref SliceReader reader)
     {
         TokenUse[] uses = new TokenUse[CommandFields.ReadCount(ref reader, CommandLimits.MaxTokenUses)];
         for (int i = 0; i < uses.Length; i++)
@@ -195,9 +196,9 @@ internal static class AuthCommandCodec
         return uses;
     }
 
-    private static bool ReadFlag(ref MessagePackReader reader) => CommandFields.ReadFlags(ref reader, 1) != 0;
+    private static bool ReadFlag(ref SliceReader reader) => CommandFields.ReadFlags(ref reader, 1) != 0;
 
-    private static ReadOnlyMemory<byte> ReadHash(ref MessagePackReader reader)
+    private static ReadOnlyMemory<byte> ReadHash(ref SliceReader reader)
     {
         ReadOnlyMemory<byte> hash = CommandFields.ReadBytes(ref reader);
 
@@ -209,7 +210,7 @@ internal static class AuthCommandCodec
             );
     }
 
-    private static ReadOnlyMemory<byte> ReadDigest(ref MessagePackReader reader)
+    private static ReadOnlyMemory<byte> ReadDigest(ref SliceReader reader)
     {
         ReadOnlyMemory<byte> digest = CommandFields.ReadBytes(ref reader);
         return digest.Length == DigestBytes

@@ -28,8 +28,8 @@ internal static class CommandReader
 
         try
         {
-            MessagePackReader reader = new(payload);
-            int fields = reader.CreatePeekReader().ReadArrayHeader();
+            SliceReader reader = new(payload);
+            int fields = reader.PeekArrayHeader();
             bool hasTrailer = fields is 6 or 7;
             Expect(ref reader, hasTrailer ? fields : 3, "command");
             int format = reader.ReadInt32();
@@ -61,12 +61,12 @@ internal static class CommandReader
         }
     }
 
-    private static long ReadDate(ref MessagePackReader reader) =>
+    private static long ReadDate(ref SliceReader reader) =>
         reader.ReadInt64() is >= 0 and var date && date <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
             ? date
             : throw new CommandFormatException("The date of the command is out of range.");
 
-    private static Command ReadOfCaller(ref MessagePackReader reader, ReadOnlyMemory<byte> payload)
+    private static Command ReadOfCaller(ref SliceReader reader, ReadOnlyMemory<byte> payload)
     {
         int kind = reader.ReadInt32();
         Expect(ref reader, 3, "command with its caller");
@@ -78,7 +78,7 @@ internal static class CommandReader
         };
     }
 
-    private static Command ReadBody(ref MessagePackReader reader, int kind, ReadOnlyMemory<byte> payload)
+    private static Command ReadBody(ref SliceReader reader, int kind, ReadOnlyMemory<byte> payload)
     {
         switch (kind)
         {
@@ -112,16 +112,16 @@ internal static class CommandReader
         }
     }
 
-    private static CompactCommand ReadCompact(ref MessagePackReader reader)
+    private static CompactCommand ReadCompact(ref SliceReader reader)
     {
-        bool hasFlags = reader.CreatePeekReader().ReadArrayHeader() == 2;
+        bool hasFlags = reader.PeekArrayHeader() == 2;
         Expect(ref reader, hasFlags ? 2 : 1, "compact");
         return new CompactCommand(reader.ReadInt64()) { Erases = hasFlags && ReadFlags(ref reader, 1) == 1 };
     }
 
-    private static LeaseGrantCommand ReadGrant(ref MessagePackReader reader)
+    private static LeaseGrantCommand ReadGrant(ref SliceReader reader)
     {
-        bool hasTraits = reader.CreatePeekReader().ReadArrayHeader() == 3;
+        bool hasTraits = reader.PeekArrayHeader() == 3;
         Expect(ref reader, hasTraits ? 3 : 2, "grant");
         return new LeaseGrantCommand(
             reader.ReadInt64(),
@@ -130,10 +130,10 @@ internal static class CommandReader
         );
     }
 
-    private static LeaseRenewCommand ReadRenew(ref MessagePackReader reader)
+    private static LeaseRenewCommand ReadRenew(ref SliceReader reader)
     {
-        MessagePackReader ahead = reader.CreatePeekReader();
-        if (ahead.ReadArrayHeader() == 0 || ahead.NextMessagePackType != MessagePackType.Array)
+        SliceReader ahead = reader.Ahead();
+        if (ahead.ReadArrayHeader() == 0 || !ahead.IsNext(MessagePackType.Array))
         {
             return new LeaseRenewCommand(ReadLeases(ref reader));
         }
@@ -143,9 +143,9 @@ internal static class CommandReader
         return new LeaseRenewCommand(ids) { SilenceMilliseconds = ReadNumbers(ref reader, ids.Length) };
     }
 
-    private static LeaseExpireCommand ReadExpire(ref MessagePackReader reader)
+    private static LeaseExpireCommand ReadExpire(ref SliceReader reader)
     {
-        bool areSilent = reader.CreatePeekReader().ReadArrayHeader() == 3;
+        bool areSilent = reader.PeekArrayHeader() == 3;
         Expect(ref reader, areSilent ? 3 : 2, "expire");
         long term = reader.ReadInt64();
         long[] ids = ReadLeases(ref reader);
@@ -155,7 +155,7 @@ internal static class CommandReader
         };
     }
 
-    private static long[] ReadNumbers(ref MessagePackReader reader, int count)
+    private static long[] ReadNumbers(ref SliceReader reader, int count)
     {
         Expect(ref reader, count, "list with a number for each lease");
         long[] numbers = new long[count];
@@ -167,7 +167,7 @@ internal static class CommandReader
         return numbers;
     }
 
-    private static AlarmCommand ReadAlarm(ref MessagePackReader reader)
+    private static AlarmCommand ReadAlarm(ref SliceReader reader)
     {
         Expect(ref reader, 3, "alarm");
         int flags = ReadFlags(ref reader, 3);
@@ -183,7 +183,7 @@ internal static class CommandReader
             );
     }
 
-    private static long[] ReadLeases(ref MessagePackReader reader)
+    private static long[] ReadLeases(ref SliceReader reader)
     {
         long[] leases = new long[ReadCount(ref reader, CommandLimits.MaxLeases)];
         for (int i = 0; i < leases.Length; i++)

@@ -4,6 +4,7 @@ using Loom.Core.Model;
 using Loom.Raft.Model;
 using Loom.Store.Model;
 using MessagePack;
+using SerializerFoundation;
 
 namespace Loom.Store.Commands;
 
@@ -78,21 +79,21 @@ internal static class CommandWriter
         kept = null;
         buffer.ResetWrittenCount();
         _ = buffer.GetSpan(EstimateBytes(command));
-        MessagePackWriter writer = new(buffer);
+        BufferWriterWriteBuffer writer = new(buffer);
         writer.WriteArrayHeader(
             budget is null ? 3
             : level == FeatureLevel.First ? 6
             : 7
         );
-        writer.Write(
+        writer.WriteInt32(
             (command.Caller is null ? Format : FormatWithCaller) | (ReadsValues(command) ? ReadsValuesFlag : 0)
         );
-        writer.Write((byte)command.Kind);
+        writer.WriteByte((byte)command.Kind);
         if (command.Caller is { } caller)
         {
             writer.WriteArrayHeader(3);
             AuthCommandCodec.WriteName(ref writer, caller.User);
-            writer.Write(caller.AuthRevision);
+            writer.WriteInt64(caller.AuthRevision);
         }
 
         WriteBody(ref writer, command);
@@ -100,12 +101,12 @@ internal static class CommandWriter
         {
             writer.Flush();
             WorkBudget own = isFirstTry ? full.ForFirstTry(buffer.WrittenCount) : full;
-            writer.WriteUInt64((ulong)date);
-            writer.WriteUInt32((uint)own.Bytes);
-            writer.WriteUInt64((ulong)own.MaxStateBytes);
+            writer.WriteForcedUInt64((ulong)date);
+            writer.WriteForcedUInt32((uint)own.Bytes);
+            writer.WriteForcedUInt64((ulong)own.MaxStateBytes);
             if (level != FeatureLevel.First)
             {
-                writer.Write(level);
+                writer.WriteInt32(level);
             }
         }
 
@@ -159,7 +160,7 @@ internal static class CommandWriter
     public static bool MayShare(ReadOnlySpan<byte> payload) =>
         KindOf(payload) is CommandKind.Put or CommandKind.Delete or CommandKind.Transaction && !ReadsValues(payload);
 
-    private static void WriteBody(ref MessagePackWriter writer, Command command)
+    private static void WriteBody(ref BufferWriterWriteBuffer writer, Command command)
     {
         switch (command)
         {
@@ -174,26 +175,26 @@ internal static class CommandWriter
                 break;
             case CompactCommand compact:
                 writer.WriteArrayHeader(compact.Erases ? 2 : 1);
-                writer.Write(compact.Revision);
+                writer.WriteInt64(compact.Revision);
                 if (compact.Erases)
                 {
-                    writer.Write(1);
+                    writer.WriteInt32(1);
                 }
 
                 break;
             case LeaseGrantCommand grant:
                 writer.WriteArrayHeader(grant.Traits == LeaseTraits.None ? 2 : 3);
-                writer.Write(grant.Id);
-                writer.Write(grant.Seconds);
+                writer.WriteInt64(grant.Id);
+                writer.WriteInt64(grant.Seconds);
                 if (grant.Traits != LeaseTraits.None)
                 {
-                    writer.Write((int)grant.Traits);
+                    writer.WriteInt32((int)grant.Traits);
                 }
 
                 break;
             case LeaseRevokeCommand revoke:
                 writer.WriteArrayHeader(1);
-                writer.Write(revoke.Id);
+                writer.WriteInt64(revoke.Id);
                 break;
             case LeaseRenewCommand { SilenceMilliseconds.Count: > 0 } heartbeats:
                 writer.WriteArrayHeader(2);
@@ -205,7 +206,7 @@ internal static class CommandWriter
                 break;
             case LeaseExpireCommand expire:
                 writer.WriteArrayHeader(expire.SilentExpiries.Count > 0 ? 3 : 2);
-                writer.Write(expire.Term);
+                writer.WriteInt64(expire.Term);
                 Write(ref writer, expire.Ids);
                 if (expire.SilentExpiries.Count > 0)
                 {
@@ -215,9 +216,9 @@ internal static class CommandWriter
                 break;
             case AlarmCommand alarm:
                 writer.WriteArrayHeader(3);
-                writer.Write((alarm.Raises ? 1 : 0) | (alarm.Alarm.IsAutomatic ? 2 : 0));
-                writer.Write((byte)alarm.Alarm.Kind);
-                writer.Write(alarm.Alarm.MemberId.Value);
+                writer.WriteInt32((alarm.Raises ? 1 : 0) | (alarm.Alarm.IsAutomatic ? 2 : 0));
+                writer.WriteByte((byte)alarm.Alarm.Kind);
+                writer.WriteUInt64(alarm.Alarm.MemberId.Value);
                 break;
             case ImportStep step:
                 ImportStepCodec.Write(ref writer, step);
@@ -238,12 +239,12 @@ internal static class CommandWriter
         return command is ImportRecords step ? ImportStepCodec.EstimateBytes(step) : 256;
     }
 
-    private static void Write(ref MessagePackWriter writer, IReadOnlyList<long> leases)
+    private static void Write(ref BufferWriterWriteBuffer writer, IReadOnlyList<long> leases)
     {
         writer.WriteArrayHeader(leases.Count);
         for (int i = 0; i < leases.Count; i++)
         {
-            writer.Write(leases[i]);
+            writer.WriteInt64(leases[i]);
         }
     }
 }

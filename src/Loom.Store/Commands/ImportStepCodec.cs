@@ -1,5 +1,6 @@
 using Loom.Core.Commands;
 using MessagePack;
+using SerializerFoundation;
 
 namespace Loom.Store.Commands;
 
@@ -26,32 +27,32 @@ internal static class ImportStepCodec
     public static int EstimateBytes(ImportRecords step) =>
         256 + step.Records.Sum(record => ImportedRecord.OverheadBytes + record.Key.Length + record.Value.Length);
 
-    public static void Write(ref MessagePackWriter writer, ImportStep step)
+    public static void Write(ref BufferWriterWriteBuffer writer, ImportStep step)
     {
         writer.WriteArrayHeader(step is ImportBegin or ImportLeases ? 2 : 3);
-        writer.Write(step.Run);
+        writer.WriteInt64(step.Run);
         switch (step)
         {
             case ImportBegin begin:
-                writer.Write(begin.Source);
+                writer.WriteUInt64(begin.Source);
                 break;
             case ImportRecords records:
-                writer.Write(records.Compacted);
+                writer.WriteInt64(records.Compacted);
                 Write(ref writer, records.Records);
                 break;
             case ImportLeases leases:
                 Write(ref writer, leases.Leases);
                 break;
             case ImportFinish finish:
-                writer.Write(finish.Revision);
-                writer.Write(finish.Users.Span);
+                writer.WriteInt64(finish.Revision);
+                writer.WriteBinary(finish.Users.Span);
                 break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(step));
         }
     }
 
-    public static ImportStep Read(ref MessagePackReader reader, CommandKind kind)
+    public static ImportStep Read(ref SliceReader reader, CommandKind kind)
     {
         CommandFields.Expect(ref reader, kind is CommandKind.ImportBegin or CommandKind.ImportLeases ? 2 : 3, "step");
         long run = reader.ReadInt64();
@@ -65,34 +66,34 @@ internal static class ImportStepCodec
         };
     }
 
-    private static void Write(ref MessagePackWriter writer, IReadOnlyList<ImportedRecord> records)
+    private static void Write(ref BufferWriterWriteBuffer writer, IReadOnlyList<ImportedRecord> records)
     {
         writer.WriteArrayHeader(records.Count);
         foreach (ImportedRecord record in records)
         {
             writer.WriteArrayHeader(7);
-            writer.Write(record.Main);
-            writer.Write(record.Sub);
-            writer.Write(record.Key.Span);
-            writer.Write(record.Value.Span);
-            writer.Write(record.Create);
-            writer.Write(record.Version);
-            writer.Write(record.Lease);
+            writer.WriteInt64(record.Main);
+            writer.WriteInt32(record.Sub);
+            writer.WriteBinary(record.Key.Span);
+            writer.WriteBinary(record.Value.Span);
+            writer.WriteInt64(record.Create);
+            writer.WriteInt64(record.Version);
+            writer.WriteInt64(record.Lease);
         }
     }
 
-    private static void Write(ref MessagePackWriter writer, IReadOnlyList<ImportedLease> leases)
+    private static void Write(ref BufferWriterWriteBuffer writer, IReadOnlyList<ImportedLease> leases)
     {
         writer.WriteArrayHeader(leases.Count);
         foreach (ImportedLease lease in leases)
         {
             writer.WriteArrayHeader(2);
-            writer.Write(lease.Id);
-            writer.Write(lease.Seconds);
+            writer.WriteInt64(lease.Id);
+            writer.WriteInt64(lease.Seconds);
         }
     }
 
-    private static ImportedRecord[] ReadRecords(ref MessagePackReader reader)
+    private static ImportedRecord[] ReadRecords(ref SliceReader reader)
     {
         ImportedRecord[] records = new ImportedRecord[CommandFields.ReadCount(ref reader, MaxItems)];
         for (int i = 0; i < records.Length; i++)
@@ -112,7 +113,7 @@ internal static class ImportStepCodec
         return records;
     }
 
-    private static ImportedLease[] ReadLeases(ref MessagePackReader reader)
+    private static ImportedLease[] ReadLeases(ref SliceReader reader)
     {
         ImportedLease[] leases = new ImportedLease[CommandFields.ReadCount(ref reader, MaxItems)];
         for (int i = 0; i < leases.Length; i++)

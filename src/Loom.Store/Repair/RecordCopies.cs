@@ -1,6 +1,8 @@
 using System.Buffers;
+using Loom.Core.Commands;
 using Loom.Store.Mvcc;
 using MessagePack;
+using SerializerFoundation;
 
 namespace Loom.Store.Repair;
 
@@ -68,12 +70,12 @@ internal static class RecordCopies
     public static byte[] Request(ReadOnlySpan<RecordKey> wanted)
     {
         ArrayBufferWriter<byte> request = new();
-        MessagePackWriter writer = new(request);
+        BufferWriterWriteBuffer writer = new(request);
         writer.WriteArrayHeader(2 * wanted.Length);
         foreach (RecordKey at in wanted)
         {
-            writer.Write(at.Main);
-            writer.Write(at.Sub);
+            writer.WriteInt64(at.Main);
+            writer.WriteInt32(at.Sub);
         }
 
         writer.Flush();
@@ -86,11 +88,11 @@ internal static class RecordCopies
     /// </summary>
     public static byte[] TakeOffer(RecordRepair repair, ReadOnlyMemory<byte> offer)
     {
-        MessagePackReader reader = new(offer);
+        SliceReader reader = new(offer);
         RecordKey[] asked = offer.IsEmpty ? [] : KeysOf(ref reader);
         bool hasRoom = true;
         int answered = Read(
-            offer[(int)reader.Consumed..],
+            offer[(int)reader.BytesConsumed..],
             asked.Length,
             i => asked[i],
             (i, copy) => hasRoom &= repair.TakeOffer(asked[i], copy),
@@ -113,14 +115,14 @@ internal static class RecordCopies
     public static byte[] Respond(IStoredRecords? records, ReadOnlyMemory<byte> request)
     {
         ArrayBufferWriter<byte> response = new();
-        MessagePackReader reader = new(request);
+        SliceReader reader = new(request);
         foreach (RecordKey at in KeysOf(ref reader).TakeWhile(_ => response.WrittenCount < EnoughBytes))
         {
-            MessagePackWriter writer = new(response);
+            BufferWriterWriteBuffer writer = new(response);
             if (records is not null && records.TryReadIntact(at, out ReadOnlyMemory<byte> stored))
             {
-                writer.Write(RecordChecksum.Of(at, stored.Span));
-                writer.Write(stored.Span);
+                writer.WriteUInt32(RecordChecksum.Of(at, stored.Span));
+                writer.WriteBinary(stored.Span);
             }
             else
             {
@@ -133,7 +135,7 @@ internal static class RecordCopies
         return response.WrittenSpan.ToArray();
     }
 
-    private static RecordKey[] KeysOf(ref MessagePackReader request)
+    private static RecordKey[] KeysOf(ref SliceReader request)
     {
         RecordKey[] keys = new RecordKey[Math.Min(MaxRecords, request.ReadArrayHeader() / 2)];
         for (int i = 0; i < keys.Length; i++)
@@ -159,7 +161,7 @@ internal static class RecordCopies
     {
         int next = 0;
         isWhole = true;
-        for (MessagePackReader reader = new(response); !reader.End && next < asked; next++)
+        for (SliceReader reader = new(response); !reader.End && next < asked; next++)
         {
             if (reader.TryReadNil())
             {
@@ -167,7 +169,7 @@ internal static class RecordCopies
             }
 
             uint checksum = reader.ReadUInt32();
-            byte[] copy = reader.ReadBytes()!.Value.ToArray();
+            byte[] copy = reader.ReadSlice().ToArray();
             if (!(isWhole = checksum == RecordChecksum.Of(keyOf(next), copy)))
             {
                 break;

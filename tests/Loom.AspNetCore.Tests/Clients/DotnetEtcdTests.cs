@@ -12,6 +12,9 @@ using Compare = Etcdserverpb.Compare;
 
 namespace Loom.AspNetCore.Tests.Clients;
 
+// dotnet-etcd advises against a lock or a campaign without a lease. Programs still send them, and etcd serves them.
+#pragma warning disable CS0618
+
 /// <summary>
 /// Goal: the .NET client of etcd, dotnet-etcd from NuGet, works against a node and against a cluster that loses a
 /// member.

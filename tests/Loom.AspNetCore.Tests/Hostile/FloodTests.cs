@@ -51,7 +51,7 @@ internal sealed class FloodTests
             long began = Stopwatch.GetTimestamp();
             await root.PutAsync("key"u8.ToArray(), new byte[i % 20 == 0 ? 500_000 : 100]);
             times.Add(Stopwatch.GetElapsedTime(began));
-            await Task.WhenAny(flood, Task.Delay(20));
+            await Task.Delay(20);
         }
 
         await flood;

@@ -1,5 +1,8 @@
 using System.ComponentModel;
+using System.Text;
+using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -11,7 +14,7 @@ internal sealed partial class ContextDefaultTests
 {
     [Test]
     [Needs(Need.OwnStore)]
-    public async Task An_init_property_with_a_default_is_refused_at_any_depth()
+    public async Task An_init_property_that_a_record_lacks_gets_its_default_at_any_depth()
     {
         await using LoomStore store = ImmediateNode.OpenStore(
             out _,
@@ -19,12 +22,29 @@ internal sealed partial class ContextDefaultTests
         );
         await store.PutAsync("k", """{"Name":"a"}""");
 
-        RequireRefusal(() => store.Get<Cluster>("k"), "Cluster.Replicas");
-        RequireRefusal(() => store.Map<int, Dictionary<string, Cluster[]>>("m"), "Cluster.Replicas");
-        RequireRefusal(() => LoomSerializer.Json(DefaultsJson.Default.Base), "Tagged.Tags");
-        RequireRefusal(() => LoomSerializer.Json(DefaultsJson.Default.Holder), "Limit.Most");
-        RequireRefusal(() => LoomSerializer.Json(DefaultsJson.Default.Titled), "Titled.Title");
-        RequireRefusal(() => LoomSerializer.Json(DefaultsJson.Default.Declared), "Declared.Disks");
+        Assert.That(store.Get<Cluster>("k")!.Replicas, Is.EqualTo(3));
+        Assert.That(
+            Read(DefaultsJson.Default.DictionaryStringClusterArray, """{"k":[{"Name":"a"}]}""")["k"][0].Replicas,
+            Is.EqualTo(3)
+        );
+        Assert.That(((Tagged)Read(DefaultsJson.Default.Base, """{"$type":"tagged"}""")).Tags, Is.Empty);
+        Assert.That(Read(DefaultsJson.Default.Holder, """{"Limit":{}}""").Limit?.Most, Is.Zero);
+        Assert.That(Read(DefaultsJson.Default.Titled, """{"Name":"a"}""").Title, Is.EqualTo("a"));
+        Assert.That(Read(DefaultsJson.Default.Declared, "{}").Disks, Is.EqualTo(2));
+        Assert.That(Read(DefaultsJson.Default.DeclaredStruct, "{}").Disks, Is.EqualTo(2));
+    }
+
+    [Test]
+    public void A_context_that_was_compiled_for_an_earlier_NET_is_refused_for_such_a_property()
+    {
+        JsonSerializerOptions options = new() { TypeInfoResolver = new EarlierContext() };
+        Assert.That(
+            () => LoomSerializer.Json(options.GetTypeInfo<Cluster>()),
+            Throws
+                .TypeOf<NotSupportedException>()
+                .With.Message.Contains("Cluster.Replicas")
+                .And.Message.Contains("Compile the context for .NET 11")
+        );
     }
 
     [Test]
@@ -41,23 +61,64 @@ internal sealed partial class ContextDefaultTests
             () => LoomSerializer.Json(DefaultsJson.Default.DeclaredParameter),
             Throws.TypeOf<NotSupportedException>().With.Message.Contains("Give its constructor parameter that default")
         );
-        Assert.That(
-            () => LoomSerializer.Json(DefaultsJson.Default.DeclaredStruct),
-            Throws
-                .TypeOf<NotSupportedException>()
-                .With.Message.Contains("Put [method: JsonConstructor] on DeclaredStruct")
-        );
 
         byte[] empty = [.. "{}"u8];
         Assert.That(LoomSerializer.Json(DefaultsJson.Default.MendedParameter).Deserialize(empty).Disks, Is.EqualTo(2));
         Assert.That(LoomSerializer.Json(DefaultsJson.Default.MendedStruct).Deserialize(empty).Disks, Is.EqualTo(2));
     }
 
-    private static void RequireRefusal(Func<object?> call, string member) =>
-        Assert.That(
-            call,
-            Throws.TypeOf<NotSupportedException>().With.Message.Contains(member).And.Message.Contains("with set")
-        );
+    private static T Read<T>(JsonTypeInfo<T> type, string json) =>
+        LoomSerializer.Json(type).Deserialize(Encoding.UTF8.GetBytes(json));
+
+    /// <summary>Describes <see cref="Cluster"/> as the generator of .NET 10 does: an object initializer sets Replicas.</summary>
+    private sealed class EarlierContext : IJsonTypeInfoResolver
+    {
+        public JsonTypeInfo? GetTypeInfo(Type type, JsonSerializerOptions options) =>
+            type == typeof(Cluster)
+                ? JsonMetadataServices.CreateObjectInfo(options, ClusterValues(options))
+                : ((IJsonTypeInfoResolver)DefaultsJson.Default).GetTypeInfo(type, options);
+
+        private static JsonObjectInfoValues<Cluster> ClusterValues(JsonSerializerOptions options) =>
+            new()
+            {
+                ObjectWithParameterizedConstructorCreator = args => new((string)args[0]) { Replicas = (int)args[1] },
+                ConstructorAttributeProviderFactory = () => typeof(Cluster).GetConstructor([typeof(string)])!,
+                ConstructorParameterMetadataInitializer = () =>
+                    [
+                        new()
+                        {
+                            Name = "Name",
+                            ParameterType = typeof(string),
+                            Position = 0,
+                        },
+                        new()
+                        {
+                            Name = "Replicas",
+                            ParameterType = typeof(int),
+                            Position = 1,
+                            IsMemberInitializer = true,
+                        },
+                    ],
+                PropertyMetadataInitializer = _ =>
+                    [
+                        Property(options, "Name", cluster => cluster.Name),
+                        Property(options, "Replicas", cluster => cluster.Replicas),
+                    ],
+            };
+
+        private static JsonPropertyInfo Property<T>(JsonSerializerOptions options, string name, Func<Cluster, T> get) =>
+            JsonMetadataServices.CreatePropertyInfo<T>(
+                options,
+                new()
+                {
+                    IsProperty = true,
+                    IsPublic = true,
+                    DeclaringType = typeof(Cluster),
+                    PropertyName = name,
+                    Getter = owner => get((Cluster)owner),
+                }
+            );
+    }
 
     internal sealed record Cluster(string Name)
     {

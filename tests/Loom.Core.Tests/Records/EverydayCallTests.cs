@@ -247,7 +247,7 @@ internal sealed class EverydayCallTests
             Outside(() =>
             {
                 write = write.IsCompleted ? map.PutAsync(1000 + runs++, 1) : write;
-                return Task.WhenAny(write, Task.Delay(100));
+                return Task.WhenAny(write.WaitAsync(TimeSpan.FromMilliseconds(100)));
             });
         });
 

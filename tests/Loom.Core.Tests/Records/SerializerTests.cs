@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
+using System.Numerics;
+using System.Runtime.Serialization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using Loom.Core.Records;
 using MessagePack;
 using NUnit.Framework;
 
@@ -97,6 +100,46 @@ public sealed partial class SerializerTests
     }
 
     [Test]
+    public void MessagePack_keeps_the_initializers_and_enum_names_of_a_type_with_attributes()
+    {
+        ILoomSerializer<Marked> marked = LoomSerializer.MessagePack<Marked>();
+        Dictionary<string, string> stored = new() { ["first_stage"] = "Paid" };
+
+        Assert.That(marked.Deserialize(Packed(stored)), Is.EqualTo(new Marked(Stage.Paid)));
+        Assert.That(Encoding.UTF8.GetString(marked.Serialize(new(Stage.Paid))), Does.Contain("Paid"));
+        Assert.That(((IKeepsUnknown)marked).FirstUnknown(Packed(stored)), Is.Null);
+        stored["later"] = "x";
+        Assert.That(((IKeepsUnknown)marked).FirstUnknown(Packed(stored)), Is.EqualTo("later"));
+    }
+
+    [Test]
+    public void MessagePack_does_not_read_into_an_object_that_records_share()
+    {
+        Sharing read = RoundTrip(
+            LoomSerializer.MessagePack<Sharing>(),
+            new()
+            {
+                Tags = ["own"],
+                Owner = new() { Name = "ann" },
+            }
+        );
+
+        Assert.That((read.Tags.Single(), read.Owner.Name), Is.EqualTo(("own", "ann")));
+        Assert.That((new Sharing().Tags.Single(), new Sharing().Owner.Name), Is.EqualTo(("shared", "")));
+    }
+
+    [Test]
+    public void MessagePack_reads_the_elements_of_a_collection_that_is_a_data_contract() =>
+        Assert.That(
+            LoomSerializer.MessagePack<Labels>().Deserialize(Packed<string[]>(["a", "b"])),
+            Is.EqualTo(new[] { "a", "b" })
+        );
+
+    [Test]
+    public void MessagePack_stores_a_vector() =>
+        Assert.That(RoundTrip(LoomSerializer.MessagePack<Vector2>(), new(1, 2)), Is.EqualTo(new Vector2(1, 2)));
+
+    [Test]
     public void Ordinary_types_are_not_refused()
     {
         var value = new
@@ -124,6 +167,8 @@ public sealed partial class SerializerTests
             Is.EqualTo(packed)
         );
     }
+
+    private static byte[] Packed<T>(T value) => LoomSerializer.MessagePack<T>().Serialize(value);
 
     private static T RoundTrip<T>(ILoomSerializer<T> serializer, T value) =>
         serializer.Deserialize(serializer.Serialize(value));
@@ -169,6 +214,25 @@ public sealed partial class SerializerTests
 
     [MessagePackObject]
     public sealed record Numbered([property: Key(0)] string Name, [property: Key(1)] int Retries = 3);
+
+    [MessagePackObject(KeyNamingPolicy.SnakeCaseLower)]
+    public sealed record Marked(Stage FirstStage)
+    {
+        public int Limit { get; init; } = 5;
+    }
+
+    internal sealed class Sharing
+    {
+        private static readonly List<string> SharedTags = ["shared"];
+        private static readonly Account Nobody = new();
+
+        public List<string> Tags { get; set; } = SharedTags;
+
+        public Account Owner { get; set; } = Nobody;
+    }
+
+    [DataContract]
+    public sealed class Labels : List<string>;
 
     [JsonSerializable(typeof(Drawing))]
     [JsonSerializable(typeof(Pair))]

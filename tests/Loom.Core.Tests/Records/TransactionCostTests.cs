@@ -23,7 +23,7 @@ internal sealed class TransactionCostTests : HotKeyFixture
             }
         });
 
-        Assert.That(costs[^10..].Min(), Is.LessThan(2 * costs[100..110].Min()));
+        Assert.That(costs.TakeLast(10).Min(), Is.LessThan(2 * costs.Take(100..110).Min()));
     }
 
     [Test]
@@ -49,7 +49,7 @@ internal sealed class TransactionCostTests : HotKeyFixture
                     costs[key] = BytesOf(() => query.CountAsync());
                 }
             });
-            return costs[^10..].Min();
+            return costs.TakeLast(10).Min();
         }
     }
 

@@ -337,7 +337,7 @@ public sealed partial class UnknownMemberTests
 
     public sealed record Card(int Size) : Device;
 
-    [Union(0, typeof(First))]
+    [MessagePackObject, UnionTag<First>(0)]
     public interface IKind;
 
     [MessagePackObject]

@@ -82,7 +82,10 @@ internal sealed class ShapeHostTests
 
         cluster.Heal();
         await Wait.UntilAsync(() => stopping.IsCancellationRequested);
-        await host.StopAsync();
+        await Assert.ThatAsync(
+            () => host.StopAsync(),
+            Throws.InstanceOf<LoomException>().With.Message.Contains("LOOM1101")
+        );
     }
 
     private static async Task<IHost> StartAsync<T>(Action<IServiceCollection> useStore, ILoggerFactory? logs = null)

@@ -377,7 +377,6 @@ internal sealed class DeploymentTests : IAsyncDisposable
         $"another state than {string.Join(", ", target.Rows)} of {store.Subscriptions().SingleOrDefault()}";
 }
 
-// MessagePack needs public types.
 public sealed record Post(string Title);
 
 public sealed record WithLanguage(string Title, string Language = "en");

@@ -226,7 +226,7 @@ internal sealed class EntityTests
     [Test]
     [NUnit.Framework.Category(Tier.Full)]
     [Needs(Need.OwnStore)]
-    public void A_record_of_FSharp_with_options_is_stored_and_updated()
+    public void A_record_of_FSharp_with_options_is_stored_and_updated_and_a_union_is_refused()
     {
         string script = Path.Combine(Directory.CreateTempSubdirectory("loom-fsharp").FullName, "record.fsx");
         File.WriteAllText(
@@ -248,6 +248,10 @@ internal sealed class EntityTests
             let moved = json.Serialize { ann with Home = Some { City = "Rome" } }
             let stored = ReadOnlyMemory(Text.Encoding.UTF8.GetBytes((write ann).Replace("\"Oslo\"", "\"Oslo\",\"Zip\":1")))
             printfn "%s" (Text.Encoding.UTF8.GetString(keep.Invoke(json, [| box "k"; box stored; box moved; unknown |]) :?> byte[]))
+            type Shape = Circle of radius: int | Square of side: int
+            type Id = Id of int
+            try Loom.LoomSerializer.Json<Shape list>() |> ignore with :? NotSupportedException as e -> printfn "%s" e.Message
+            try Loom.LoomSerializer.Json<Id>() |> ignore with :? NotSupportedException as e -> printfn "%s" e.Message
             """
         );
         try
@@ -257,6 +261,8 @@ internal sealed class EntityTests
                 Does.Contain("""{"Name":"ann","Age":3,"Home":{"City":"Oslo"},"Tags":["a"],"Scores":{"k":1}} true""")
                     .And.Contain("older: true")
                     .And.Contain("""{"City":"Rome","Zip":1}""")
+                    .And.Contain("Shape is a union of F#")
+                    .And.Contain("Id is a union of F#")
             );
         }
         finally

@@ -59,7 +59,7 @@ public sealed partial class RefusalTests
             LoomSerializer.MessagePack<Box<Shape>>(),
             new(new Circle(2)),
             "Box.Value",
-            "[Union(0, typeof(Circle))]"
+            "[MessagePackObject(true), UnionTag<Circle>(0)]"
         );
         Assert.That(
             Copy(new(new Square(2)), LoomSerializer.MessagePack<Box<PackedShape>>()).Value,
@@ -309,7 +309,7 @@ public sealed partial class RefusalTests
 
     public sealed record Circle(int Radius) : Shape, IShape, INamedShape;
 
-    [Union(0, typeof(Square))]
+    [MessagePackObject(true), UnionTag<Square>(0)]
     public abstract record PackedShape;
 
     public sealed record Square(int Side) : PackedShape;

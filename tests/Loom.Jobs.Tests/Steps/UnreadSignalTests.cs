@@ -162,6 +162,24 @@ public sealed class UnreadSignalTests
         Assert.That(queue.Notes, Is.EqualTo(nameof(Upgrade)));
     }
 
+    [Test]
+    public async Task A_signal_of_an_inferred_type_must_be_sent_as_its_closed_base()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = async job =>
+            await queue.Step(job, (await job.WaitForSignalAsync<Verdict>(FromDays(1))).GetType().Name);
+        await queue.BeginAsync();
+
+        await Assert.ThatAsync(
+            () => queue.Jobs.SignalAsync(Id, new Accepted()),
+            Throws.ArgumentException.With.Message.Contains("SignalAsync<Verdict>")
+        );
+        await queue.Jobs.SignalAsync<Verdict>(Id, new Accepted());
+        await queue.RunAsync();
+
+        Assert.That(queue.Notes, Is.EqualTo(nameof(Accepted)));
+    }
+
     private static Task SendAsync(StepQueue queue, int amount, string? signalId = null) =>
         queue.Jobs.SignalOrEnqueueAsync(
             "payload",
@@ -180,4 +198,9 @@ public sealed class UnreadSignalTests
     private abstract record Command;
 
     private sealed record Upgrade(int Level) : Command;
+
+    [JsonPolymorphic(InferClosedTypePolymorphism = true)]
+    private closed record Verdict;
+
+    private sealed record Accepted : Verdict;
 }

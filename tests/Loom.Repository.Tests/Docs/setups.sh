@@ -80,7 +80,7 @@ setup_lost() {
 # The folder of a .NET project, with a checkout of Loom in ../loom.
 setup_project() {
     ln -s "$LOOM" ../loom
-    echo '<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup></Project>' >App.csproj
+    echo '<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup></Project>' >App.csproj
 }
 
 # ---- For the marks "before" and "after"

@@ -117,17 +117,23 @@ internal static class HolderProgram
             try
             {
                 await using LockHandle hold = await scenario.AcquireAsync(stop);
-                await Console.Out.WriteLineAsync($"held {hold.FencingToken}");
+                await Console.Out.WriteLineAsync($"held {hold.FencingToken}", CancellationToken.None);
                 await WriteAsync(store, hold, name, isFenced, stop);
-                await Console.Out.WriteLineAsync($"lost {hold.FencingToken}: {hold.LostReason}");
+                await Console.Out.WriteLineAsync(
+                    $"lost {hold.FencingToken}: {hold.LostReason}",
+                    CancellationToken.None
+                );
             }
             catch (FenceLostException exception)
             {
-                await Console.Out.WriteLineAsync($"refused {exception.Token}: {exception.Code} {exception.Outcome}");
+                await Console.Out.WriteLineAsync(
+                    $"refused {exception.Token}: {exception.Code} {exception.Outcome}",
+                    CancellationToken.None
+                );
             }
             catch (LoomException exception)
             {
-                await Console.Out.WriteLineAsync($"failed: {exception.Message}");
+                await Console.Out.WriteLineAsync($"failed: {exception.Message}", CancellationToken.None);
             }
             catch (OperationCanceledException) { }
         }
@@ -178,7 +184,7 @@ internal static class HolderProgram
         catch (LoomException exception) when (exception is not FenceLostException)
         {
             // No quorum for a moment, a change of leader: whether the hold is over is not for this to say.
-            await Console.Out.WriteLineAsync($"not written: {exception.Message}");
+            await Console.Out.WriteLineAsync($"not written: {exception.Message}", CancellationToken.None);
             await Task.Delay(50, CancellationToken.None);
             return false;
         }

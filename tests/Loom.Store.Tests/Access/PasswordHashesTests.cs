@@ -96,7 +96,7 @@ internal sealed class PasswordHashesTests
             while (yielding.Count == 0 && !hash.IsCompleted)
             {
                 yielding.UnionWith(ThreadsNicerThan(usual));
-                await Task.WhenAny(hash, Task.Delay(5));
+                await Task.Delay(5);
             }
 
             Assert.That(await hash, Is.False);

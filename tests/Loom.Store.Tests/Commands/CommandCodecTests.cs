@@ -383,6 +383,31 @@ internal sealed class CommandCodecTests
         );
     }
 
+    // Each array fits into the bytes that follow it, but the two do not fit together.
+    [Test]
+    public void Nested_arrays_cannot_claim_the_same_bytes() =>
+        Assert.That(
+            () => CommandReader.Decode(Convert.FromHexString("96010693D30000")),
+            Throws.TypeOf<CommandFormatException>().With.Property("IsUnknownVersion").False
+        );
+
+    [TestCase("C40161", ExpectedResult = true)]
+    [TestCase("A161", ExpectedResult = true)]
+    [TestCase("DA000161", ExpectedResult = true)]
+    [TestCase("D90161", ExpectedResult = false)]
+    [TestCase("C0", ExpectedResult = false)]
+    public bool Every_member_accepts_the_same_forms_of_a_key(string key)
+    {
+        try
+        {
+            return CommandReader.Decode(Convert.FromHexString($"9301019400{key}C40000")) is PutCommand;
+        }
+        catch (CommandFormatException)
+        {
+            return false;
+        }
+    }
+
     private static bool Survives(byte[] bytes)
     {
         try

@@ -64,7 +64,6 @@ internal static class GoldenTerms
         [
             .. widths,
             new(TermKind.Convert) { Form = KeyForms.Decimal },
-            new(TermKind.Convert) { Form = KeyForms.Decimal, Bits = 32 },
             new(TermKind.Convert) { Form = KeyForms.Double },
             new(TermKind.Convert) { Form = KeyForms.Float },
         ];

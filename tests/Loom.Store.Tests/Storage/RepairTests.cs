@@ -207,15 +207,12 @@ internal sealed class RepairTests
     {
         await FillAsync(store => store.Put(0));
         Overwrite("hlog.log.0", 200, "damage"u8);
+        using ManualResetEventSlim asking = new();
         using ManualResetEventSlim dropped = new();
-        RecordStoreOptions options = Options();
-        using CheckpointDirectory own = Open(
-            options with
-            {
-                Sources = () => dropped.Wait(Wait.Timeout) ? options.Sources() : null,
-            }
-        );
-        await Wait.UntilAsync(() => own.Records.Scrub.Rounds > 0);
+        using CheckpointDirectory own = Open(Options() with { Sources = SourcesAfterDrop });
+
+        // A repair that began after the compaction would ask for no copy, and so have nothing to write.
+        await Wait.UntilAsync(() => asking.IsSet && own.Records.Scrub.Rounds > 0);
         own.Delete(0);
         own.Put(1);
         own.Compact(own.Machine.Revision);
@@ -223,8 +220,16 @@ internal sealed class RepairTests
         long bytes = own.Records.SizeBytes;
         dropped.Set();
 
-        await Wait.UntilAsync(() => !own.Records.TryRead(new(2, 0), out _) || own.Records.Damage.Repaired > 0);
+        await Wait.UntilAsync(() => ((IStoredRecords)own.Records).Repair.DueAt is null);
+        Assert.That(fetchedBytes, Is.Positive);
+        Assert.That(own.Records.TryRead(new(2, 0), out _), Is.False);
         Assert.That(own.Records.SizeBytes, Is.EqualTo(bytes));
+
+        IReadOnlyList<CopySource>? SourcesAfterDrop()
+        {
+            asking.Set();
+            return dropped.Wait(Wait.Timeout) ? Options().Sources() : null;
+        }
     }
 
     [Test]

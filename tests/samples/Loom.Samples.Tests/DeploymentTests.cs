@@ -69,7 +69,7 @@ public sealed class DeploymentTests
         files["Version2.csproj"] = $"""
             <Project Sdk="Microsoft.NET.Sdk.Web">
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <Nullable>enable</Nullable>
                 <ServerGarbageCollection>false</ServerGarbageCollection>

@@ -40,15 +40,13 @@ internal static class Arithmetic
             {
                 (ScalarKind.Integer, ScalarKind.Integer) => Wrapped(term, value.Integer),
                 (ScalarKind.Integer, ScalarKind.Decimal) => Scalar.Of((decimal)value.Integer),
-                (ScalarKind.Integer, ScalarKind.Double) => Rounded(term, (double)value.Integer),
+                (ScalarKind.Integer, ScalarKind.Double) => value.Integer < 0
+                    ? Nearest(term, (long)value.Integer)
+                    : Nearest(term, (ulong)value.Integer),
                 (ScalarKind.Decimal, ScalarKind.Integer) => Exact(term, (Int128)value.Decimal),
-                (ScalarKind.Decimal, ScalarKind.Double) => Rounded(term, (double)value.Decimal),
+                (ScalarKind.Decimal, ScalarKind.Double) => Nearest(term, value.Decimal),
                 (ScalarKind.Double, ScalarKind.Integer) => Saturated(term, value.Double),
-
-                // A float becomes a decimal with 7 digits, and a double one with 15.
-                (ScalarKind.Double, ScalarKind.Decimal) => Scalar.Of(
-                    term.Bits == 32 ? (decimal)(float)value.Double : (decimal)value.Double
-                ),
+                (ScalarKind.Double, ScalarKind.Decimal) => Scalar.Of((decimal)value.Double),
                 (ScalarKind.Double, ScalarKind.Double) => Rounded(term, value.Double),
                 _ => throw new FormatException($"A value of the kind {value.Kind} cannot be cast to {term.Form}."),
             };
@@ -85,6 +83,11 @@ internal static class Arithmetic
 
     private static Scalar Rounded(Term term, double value) =>
         Scalar.Of(term.Form == KeyForms.Float ? (float)value : value);
+
+    /// <summary>Returns the nearest float or double. A detour through a double would round a float twice.</summary>
+    private static Scalar Nearest<T>(Term term, T value)
+        where T : INumber<T> =>
+        term.Form == KeyForms.Float ? Scalar.Of(float.CreateChecked(value)) : Scalar.Of(double.CreateChecked(value));
 
     private static Scalar Wrapped(Term term, Int128 value)
     {

@@ -12,9 +12,9 @@ namespace Loom.Core.Records;
 /// <para>The round-trip test of a value cannot find these faults, because the record in question was written by another
 /// version or another process. There are three:</para>
 /// <list type="bullet">
-/// <item>The context's code sets each <c>init</c> property, also one that the JSON lacks. So an older record would get
-/// 0 or null in place of the property's default (findings/json-context-init-default.sh).</item>
-/// <item>It also passes 0 or null for a constructor parameter whose default is only in a <c>[DefaultValue]</c>.</item>
+/// <item>A context in a library that was compiled for .NET 10 or earlier sets each <c>init</c> property, also one that
+/// the JSON lacks. So an older record would get 0 or null in place of the property's default.</item>
+/// <item>Any context passes 0 or null for a constructor parameter whose default is only in a <c>[DefaultValue]</c>.</item>
 /// <item>The context skips a private setter. So a stored 100 would be read as 0, which an update would then write
 /// back.</item>
 /// </list>
@@ -40,7 +40,7 @@ internal static class ContextLimits
         {
             throw ValueErrors.Refuse(
                 $"A JsonSerializerContext ignores the default of {type.Type.Name}.{JsonFaults.NameOf(lost)} in a record that lacks this property",
-                "Replace its init with set, or make it a constructor parameter with that default."
+                "Compile the context for .NET 11, or replace the property's init with set."
             );
         }
 
@@ -49,10 +49,8 @@ internal static class ContextLimits
             throw ValueErrors.Refuse(
                 $"A JsonSerializerContext ignores the [DefaultValue] of {type.Type.Name}.{JsonFaults.NameOf(declared)} in a record that lacks this property",
                 declared.AssociatedParameter is not { IsMemberInitializer: true }
-                        ? "Give its constructor parameter that default. Or make it a property with set that is no parameter."
-                    : type.Type.IsValueType
-                        ? $"Make it a constructor parameter with that default. {ContextState.MarkConstructor(type.Type)}."
-                    : "Replace its init with set, and do not mark it as required."
+                    ? "Give its constructor parameter that default. Or make it a property with set that is no parameter."
+                    : "Declare it as a property with set, and do not mark it as required."
             );
         }
 

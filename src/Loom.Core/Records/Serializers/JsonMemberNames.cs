@@ -80,7 +80,7 @@ internal sealed partial class JsonMemberNames(JsonTypeInfo type, string? tag, bo
     /// <summary>Returns the known members of a type, or null if its values have no members.</summary>
     public static JsonMemberNames? Of(JsonTypeInfo type)
     {
-        if (type.Kind == JsonTypeInfoKind.None)
+        if (type.Kind == JsonTypeInfoKind.None && !IsOptionalUnion(type))
         {
             return null;
         }
@@ -179,9 +179,25 @@ internal sealed partial class JsonMemberNames(JsonTypeInfo type, string? tag, bo
         }
 
         return bases
-            .SelectMany(one => one.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false))
-            .Any(one => one.DerivedType == type.Type && one.TypeDiscriminator?.ToString() == name);
+                .SelectMany(one => one.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false))
+                .Any(one => one.DerivedType == type.Type && one.TypeDiscriminator?.ToString() == name)
+            || bases.Exists(one => HasInferredName(one, name));
     }
+
+    /// <summary>Returns whether the serializer has found this type below a closed class by itself, and gives it that name.</summary>
+    private bool HasInferredName(Type parent, string name) =>
+        parent.IsDefined(typeof(IsClosedTypeAttribute), inherit: false)
+        && type.Options.TryGetTypeInfo(parent, out JsonTypeInfo? closed)
+        && closed.PolymorphismOptions?.DerivedTypes.Any(one =>
+            one.DerivedType == type.Type && name.Equals(one.TypeDiscriminator)
+        ) == true;
+
+    /// <summary>A nullable object has the kind of that object. But a nullable union has no kind, as if it had a converter.</summary>
+    private static bool IsOptionalUnion(JsonTypeInfo type) =>
+        TypeFacts.OptionalOf(type.Type) is { } inner
+        && type.Converter.GetType().Assembly == typeof(JsonSerializer).Assembly
+        && type.Options.TryGetTypeInfo(inner, out JsonTypeInfo? held)
+        && held.Kind == JsonTypeInfoKind.Union;
 
     private JsonMemberNames? Inner(Type inner) => Of(type.Options.GetTypeInfo(inner));
 

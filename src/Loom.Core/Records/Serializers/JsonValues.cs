@@ -26,6 +26,7 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
         : this(type, new JsonFormat(type, type, isPlain), hasShape: false)
     {
         // Check now, and not at the first write, because a process that only reads would get wrong values too.
+        UnnamedCases.Refuse(names);
         ContextLimits.Require(type, []);
     }
 
@@ -70,8 +71,12 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
     }
 
     /// <summary>Serializes a value that a reader will ask for by its real type, and tests it as that type.</summary>
-    public byte[] SerializeAsItsType(object value) =>
-        new JsonFormat(type, type.Options.GetTypeInfo(value.GetType())).WriteTested(value);
+    public byte[] SerializeAsItsType(object value)
+    {
+        JsonTypeInfo actual = type.Options.GetTypeInfo(value.GetType());
+        UnnamedCases.Refuse(JsonMemberNames.Of(actual));
+        return new JsonFormat(type, actual).WriteTested(value);
+    }
 
     public T Deserialize(ReadOnlyMemory<byte> bytes)
     {

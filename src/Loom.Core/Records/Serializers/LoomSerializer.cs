@@ -54,8 +54,8 @@ public static class LoomSerializer
     }
 
     /// <summary>
-    /// Returns a MessagePack serializer. The type must be public. It needs no attributes, but those of MessagePack 2
-    /// count if it has them. For other options, implement <see cref="ILoomSerializer{T}"/>.
+    /// Returns a MessagePack serializer. The type needs no attributes, but those of MessagePack 4 count if it has
+    /// them. For other options, implement <see cref="ILoomSerializer{T}"/>.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> MessagePack<T>() =>

@@ -16,6 +16,7 @@ internal sealed class MessagePackShapes : TypeTable<Type>
     protected override TypeShape Describe(Type type)
     {
         Type inner = Nullable.GetUnderlyingType(type) ?? type;
+        RefuseForeignAttributes(inner);
         if (inner.IsDefined(typeof(MessagePackFormatterAttribute)))
         {
             return new([ShapeForms.Converted]);
@@ -41,16 +42,31 @@ internal sealed class MessagePackShapes : TypeTable<Type>
         return TypeFacts.IsOfRuntime(inner) ? new([ShapeForms.OfValue(type)]) : DescribeObject(inner);
     }
 
+    /// <summary>
+    /// Refuses the attributes of the package MessagePack.Annotations, which are other types with the same names. The shape
+    /// would not have their numbers, and so would not notice if a later version of the class swapped two of them.
+    /// </summary>
+    private static void RefuseForeignAttributes(Type type)
+    {
+        bool hasForeign = type.CustomAttributes.Any(one =>
+            one.AttributeType.Namespace == nameof(MessagePack)
+            && one.AttributeType.Assembly != typeof(KeyAttribute).Assembly
+        );
+        if (hasForeign)
+        {
+            throw ValueErrors.Refuse(
+                $"{TypeFacts.NameOf(type)} has attributes of an earlier version of MessagePack, so Loom cannot check its changes",
+                "Let its project reference MessagePack 4, in place of MessagePack.Annotations."
+            );
+        }
+    }
+
     private TypeShape DescribeObject(Type type) =>
         type.IsAbstract
             ? new([ShapeForms.AbstractObject])
             {
                 Source = type,
-                Cases =
-                [
-                    .. type.GetCustomAttributes<UnionAttribute>()
-                        .Select(one => Named(one.Key, one.SubType.Name, one.SubType)),
-                ],
+                Cases = [.. type.GetCustomAttributes<UnionTagAttribute>().Select(one => CaseOf(one, type))],
             }
             : new([ShapeForms.Object])
             {
@@ -60,12 +76,24 @@ internal sealed class MessagePackShapes : TypeTable<Type>
                     .. from member in MessagePackFormats.MembersOf(type)
                     where !MessagePackFormats.IsIgnored(member) && IsState(member, type)
                     select Named(
-                        MessagePackFormats.KeyOf(member),
+                        MessagePackFormats.KeyOf(member, type),
                         member.Name,
                         (member as PropertyInfo)?.PropertyType ?? ((FieldInfo)member).FieldType
                     ),
                 ],
             };
+
+    // The tag of a generic union may name one of its type parameters in place of a type.
+    private MemberShape CaseOf(UnionTagAttribute tag, Type union)
+    {
+        Type type = tag.CaseType
+            ?? union.GenericTypeArguments[
+                Array.FindIndex(union.GetGenericTypeDefinition().GetGenericArguments(), one =>
+                    one.Name == tag.CaseTypeParameter
+                )
+            ];
+        return Named(tag.Tag, type.Name, type);
+    }
 
     private static bool IsState(MemberInfo member, Type owner) =>
         member is not PropertyInfo { CanWrite: false }

@@ -23,7 +23,7 @@ internal sealed class MessagePackValues<T>(
         "MessagePack sets only public properties. Give it a public getter, and a public setter or a parameter in the constructor, which must not change the value. Or use the default JSON, which stores private properties too.";
 
     public override string FixOfDerived(string baseType, string derived) =>
-        $"Make {baseType} abstract, and mark it with MessagePack's [Union(0, typeof({derived}))].";
+        $"Make {baseType} abstract, and mark it with MessagePack's [MessagePackObject(true), UnionTag<{derived}>(0)].";
 
     public override bool Ignores(StateField field) =>
         field.IsIgnored
@@ -34,7 +34,7 @@ internal sealed class MessagePackValues<T>(
         value is null ? MessagePackSerializer.Serialize(value, options) : WriteTested(value);
 
     public T Deserialize(ReadOnlyMemory<byte> bytes) =>
-        MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");
+        MessagePackSerializer.Deserialize<T>(bytes.Span, options) ?? throw new FormatException("The value is null.");
 
     public byte[] Keep(string key, ReadOnlyMemory<byte> stored, byte[] next, UnknownMembers unknown)
     {
@@ -61,16 +61,16 @@ internal sealed class MessagePackValues<T>(
     {
         try
         {
-            _ = MessagePackSerializer.Deserialize<T>(stored, refusing);
+            _ = MessagePackSerializer.Deserialize<T>(stored.Span, refusing);
             return null;
         }
-        catch (MessagePackSerializationException wrapped)
+        catch (Exception refusal) when (refusal is not OutOfMemoryException)
         {
             // In rare cases MessagePack uses names of its own, as for a hidden member. If the type writes the same
             // bytes again, it lacks no member.
             return Write(Serializers.Read(this, key, stored)!).AsSpan().SequenceEqual(stored.Span)
                 ? null
-                : wrapped.GetBaseException().Message;
+                : refusal.Message;
         }
     }
 }

@@ -71,7 +71,7 @@ internal static class Lambdas
                 ParameterExpression parameter when parameters.IndexOf(parameter) is >= 0 and var at =>
                     Expression.Convert(Expression.ArrayIndex(values, Expression.Constant(at)), parameter.Type),
 
-                // C# 14 binds the Contains of an array to a span, which the interpreter cannot hold.
+                // C# binds the Contains of an array to a span, which the interpreter cannot hold.
                 MethodCallExpression { Method.Name: "Contains", Arguments: [var span, var item, ..] } call
                     when WithoutSpan(span) != span => Expression.Invoke(
                     Expression.Constant((Func<object?, object?, object?, bool>)Contains),

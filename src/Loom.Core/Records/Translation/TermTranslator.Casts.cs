@@ -87,10 +87,7 @@ internal sealed partial class TermTranslator
 
         if (isOfRuntime && IsNumber(from) && IsNumber(to))
         {
-            Term converted = new Term(TermKind.Convert, ValueOf(cast.Operand)).WithType(to);
-            return new ValueOperand(
-                from == typeof(float) && to == typeof(decimal) ? converted with { Bits = 32 } : converted
-            );
+            return new ValueOperand(new Term(TermKind.Convert, ValueOf(cast.Operand)).WithType(to));
         }
 
         // C# would take a DateTime without a kind as local time. In Loom it counts as UTC on every server.

@@ -18,7 +18,7 @@ internal static class WorkflowFaults
 
     public static WorkflowFaultException ForeignAwait() =>
         new(
-            "The workflow awaits something that is no call of its job, or calls its job from another thread. Move I/O, Task.Run and Parallel.ForEachAsync into job.StepAsync, use job.DelayAsync in place of Task.Delay and WaitAsync, use job.WaitUntilAsync in place of a TaskCompletionSource, and leave out ConfigureAwait(false)."
+            "The workflow awaits something that is no call of its job, or calls its job from another thread. Move I/O, Task.Run and Parallel.ForEachAsync into job.StepAsync, use job.DelayAsync in place of Task.Delay and WaitAsync, use job.WaitUntilAsync in place of a TaskCompletionSource, and leave out ConfigureAwait(false). If its branches share a task or a SemaphoreSlim, compile its project without runtime-async."
         );
 
     public static WorkflowFaultException Blocked(TimeSpan time) =>

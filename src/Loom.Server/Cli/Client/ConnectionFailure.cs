@@ -129,6 +129,9 @@ internal static class ConnectionFailure
         {
             switch (inner)
             {
+                case AuthenticationException { InnerException: AuthenticationException }:
+                    // .NET wraps the exception of the certificate's check, and only that one has the reason.
+                    break;
                 case WrongHostException:
                     return CommandException.Unreachable(
                         $"{endpoint}: {inner.Message}",

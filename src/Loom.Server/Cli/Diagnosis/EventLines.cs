@@ -36,7 +36,7 @@ internal static class EventLines
     private static bool IsHarmless(int id) =>
         id
             is (>= 2001 and <= 2099)
-                or (>= 3001 and <= 3015)
+                or (>= 3001 and <= 3014)
                 or (>= 3028 and <= 3036)
                 or (>= 3401 and <= 3411)
                 or 3413
