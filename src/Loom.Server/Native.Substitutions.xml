@@ -5,7 +5,7 @@
       Without it 3 MB of .NET's XML go, which trimming would have to keep whole.
     -->
     <type fullname="FASTER.core.ObjectSerializer">
-      <method signature="System.Func`1&lt;FASTER.core.IObjectSerializer`1&lt;&gt;&gt; Get`1()" body="remove" />
+      <method signature="System.Func`1&lt;FASTER.core.IObjectSerializer`1&lt;T&gt;&gt; Get`1()" body="remove" />
     </type>
   </assembly>
 </linker>
