@@ -116,7 +116,7 @@ internal static class JsonRequest
     /// <summary>Decodes a base64 string as Go does, or returns null if it is not valid base64.</summary>
     private static ByteString? ReadBytes(JsonElement json)
     {
-        // If the string has no escape and no space, .NET's decoder accepts the same as Go's.
+        // If the string has no escape and no space, .NET's decoder accepts nothing that Go's refuses.
         ReadOnlySpan<byte> raw = JsonMarshal.GetRawUtf8Value(json);
         if (raw.IndexOfAny((byte)' ', (byte)'\\') < 0 && json.TryGetBytesFromBase64(out byte[]? bytes))
         {
@@ -125,11 +125,29 @@ internal static class JsonRequest
 
         // Both decoders skip newlines. .NET's also skips spaces and tabs, so without the check it would accept keys
         // that etcd refuses.
-        string text = json.GetString()!;
+        string text = WithoutSpareBits(json.GetString()!);
         bytes = new byte[text.Length / 4 * 3];
         return !text.AsSpan().ContainsAny(' ', '\t') && Convert.TryFromBase64String(text, bytes, out int length)
             ? UnsafeByteOperations.UnsafeWrap(bytes.AsMemory(0, length))
             : null;
+    }
+
+    /// <summary>
+    /// Clears the bits of the last base64 digit that belong to no byte. Go's decoder ignores them, and .NET's refuses them.
+    /// </summary>
+    private static string WithoutSpareBits(string text)
+    {
+        const string Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+        int last = text.AsSpan().LastIndexOfAnyExcept('=', '\r', '\n');
+        int padding = text.AsSpan(last + 1).Count('=');
+        int digit = last < 0 ? -1 : Digits.IndexOf(text[last], StringComparison.Ordinal);
+        if (digit < 0 || padding is not (1 or 2))
+        {
+            return text;
+        }
+
+        int spareBits = 2 * padding;
+        return text[..last] + Digits[digit >> spareBits << spareBits] + text[(last + 1)..];
     }
 
     private static JsonBodyException Mismatch(IDescriptor what, string expected) =>
