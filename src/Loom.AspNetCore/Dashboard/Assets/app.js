@@ -6,6 +6,7 @@ import { h, patch, note } from "./dom.js";
 import { clock } from "./format.js";
 import { call, listen, session } from "./api.js";
 import { cluster, take, forget, otherPages } from "./cluster.js";
+import { login } from "./login.js";
 
 const FILES = new Map([
   ["overview", "overview"],
@@ -156,7 +157,7 @@ async function logIn() {
   document.querySelector("dialog")?.remove();
   for (const id of ["view", "source", "said", "old"]) element(id).replaceChildren();
   element("logout").hidden = true;
-  await (await import("./login.js")).login(element("view"), hadSession);
+  await login(element("view"), hadSession);
   loggingIn = false;
   start(true);
 }
