@@ -120,7 +120,7 @@ internal sealed partial class UnionAndClosedTypeTests
         RequireRefusal(new Box<Complex<double>>(new(1, 2)), "Box.Value", "in a type of your own");
     }
 
-    private static Constraint IsRefused(string reason, string advice) =>
+    private static ContainsConstraint IsRefused(string reason, string advice) =>
         Throws.TypeOf<NotSupportedException>().With.Message.Contains(reason).And.Message.Contains(advice);
 
     internal sealed record Box<T>(T Value);
