@@ -8,7 +8,7 @@ string cluster = builder.Configuration["Cluster"]
 foreach (string name in new[] { "shop1", "shop2", "shop3" })
 {
     builder
-        .AddProject<Projects.Shop>(name, launchProfileName: null)
+        .AddDotnetProject(name, "../Shop", options => options.ExcludeLaunchProfile = true)
         .WithEnvironment("Loom__Name", name)
         .WithEnvironment("Loom__DataDirectory", Path.Combine(data, name))
         .WithEnvironment("Loom__InitialCluster", cluster)

@@ -20,13 +20,15 @@ public sealed class AspireTests
         string built = typeof(AspireTests).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
 
         // Loom's libraries were built with this test, and other tests are using them, so they are not built again.
+        // Aspire needs dnx, which lies beside dotnet. Some installations link only dotnet into the PATH.
         (int exitCode, string output, string errors) = await Shell.RunAsync(
             $"""
+            PATH="$PATH:$(dirname "$(realpath "$(command -v dotnet)")")"
             dotnet restore {Story} >&2
-            for project in Shop AppHost Story; do
+            for project in AppHost Story; do
                 dotnet build samples/Aspire/$project -c {built} --no-restore --no-dependencies >&2
             done
-            dotnet run --project {Story} -c {built} --no-build
+            BuildProjectReferences=false dotnet run --project {Story} -c {built} --no-build
             """,
             TestRun.Repository
         );
