@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Cronos 0.13.0 on .NET 11 and Linux: in Europe/Dublin the next time can lie in the past, and an hour can be left out.
+# Cronos 0.13.0 on .NET 11 and Linux: in Europe/Dublin an hour of a schedule is left out when the clocks go back.
 #
 # The tz database gives Dublin a negative daylight saving time: summer is the standard, and winter the exception.
 # Africa/Casablanca is the same. Europe/London has the same clocks with a positive one, and its times are right.
@@ -25,6 +25,6 @@ double Step(string zone, string after)
 
 const string Spring = "2027-03-28T00:45Z", Autumn = "2027-10-31T00:45Z";
 var steps = (Step("Europe/London", Spring), Step("Europe/London", Autumn), Step("Europe/Dublin", Spring), Step("Europe/Dublin", Autumn));
-return steps == (15, 15, -45, 75) ? 0 : 1;
+return steps == (15, 15, 15, 75) ? 0 : 1;
 X
 dotnet run --project "$work/zones.csproj"

@@ -7,7 +7,7 @@ namespace Loom.Jobs;
 /// </summary>
 /// <remarks>
 /// <para>Cronos could do that itself, but gets it wrong for a zone whose winter time is the exception, such as
-/// Europe/Dublin: it returns times in the past, and skips an hour. So this class passes only UTC to Cronos, and applies
+/// Europe/Dublin: it skips an hour when the clocks go back. So this class passes only UTC to Cronos, and applies
 /// the zone's offset itself.</para>
 /// <para>A time that the clocks skip is due at the moment of the change. A time that they repeat is due once, unless
 /// the expression is an interval.</para>

@@ -57,7 +57,6 @@ internal sealed class SettingSources
 
         sources.ReadVariables("LOOM_");
         sources.ReadVariables("ETCD_");
-        sources.CheckHeapLimit();
         if (sources.Find("config-file") is { Text.Length: > 0 } file)
         {
             sources.ReadFile(file.Text, readFile);
@@ -168,19 +167,6 @@ internal sealed class SettingSources
 
             // The last value wins, as in etcd.
             values[setting.Name] = new SettingValue(value, "--" + name);
-        }
-    }
-
-    /// <summary>
-    /// Warns of a heap limit that starts with <c>0x</c>, because the native runtime silently ignores it
-    /// (findings/native-aot-hex-prefix.sh).
-    /// </summary>
-    private void CheckHeapLimit()
-    {
-        const string Variable = "DOTNET_GCHeapHardLimit";
-        if (environment[Variable] is string limit && limit.StartsWith("0x", StringComparison.OrdinalIgnoreCase))
-        {
-            warnings.Add($"the native node ignores a heap limit that begins with 0x. Set {Variable}={limit[2..]}");
         }
     }
 

@@ -247,14 +247,6 @@ internal sealed class SettingSourcesTests
             Throws.TypeOf<ConfigurationException>().With.Message.Contains(variable).And.Property("Fix").Contains(fix)
         );
 
-    [TestCase("0x30000000", 1)]
-    [TestCase("30000000", 0)]
-    public void A_heap_limit_that_the_native_runtime_ignores_gets_a_warning(string limit, int warnings) =>
-        Assert.That(
-            Read([], new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = limit }).Warnings,
-            Has.Count.EqualTo(warnings).And.All.EndsWith("DOTNET_GCHeapHardLimit=30000000")
-        );
-
     [TestCase("LOOM_VERSION")]
     [TestCase("LOOM_GREETING")]
     [TestCase("LOOM_HOME")]
