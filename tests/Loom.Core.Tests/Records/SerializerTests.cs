@@ -224,11 +224,11 @@ public sealed partial class SerializerTests
     internal sealed class Sharing
     {
         private static readonly List<string> SharedTags = ["shared"];
-        private static readonly Account Nobody = new();
+        private static readonly Account SharedOwner = new();
 
         public List<string> Tags { get; set; } = SharedTags;
 
-        public Account Owner { get; set; } = Nobody;
+        public Account Owner { get; set; } = SharedOwner;
     }
 
     [DataContract]
