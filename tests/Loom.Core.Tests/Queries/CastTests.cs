@@ -42,6 +42,13 @@ internal sealed class CastTests
     }
 
     [Test]
+    public void An_integer_of_more_than_64_bits_does_not_wrap_around([Values(1, -1)] int sign) =>
+        Assert.That(
+            Cast(Scalar.Of(sign * (Int128.One << 70)), KeyForms.Double).Double,
+            Is.EqualTo(Math.ScaleB(sign, 70))
+        );
+
+    [Test]
     public void A_double_and_a_float_keep_all_digits_that_a_decimal_holds()
     {
         float single = 0.1f;

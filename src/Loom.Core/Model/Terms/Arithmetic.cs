@@ -40,9 +40,7 @@ internal static class Arithmetic
             {
                 (ScalarKind.Integer, ScalarKind.Integer) => Wrapped(term, value.Integer),
                 (ScalarKind.Integer, ScalarKind.Decimal) => Scalar.Of((decimal)value.Integer),
-                (ScalarKind.Integer, ScalarKind.Double) => value.Integer < 0
-                    ? Nearest(term, (long)value.Integer)
-                    : Nearest(term, (ulong)value.Integer),
+                (ScalarKind.Integer, ScalarKind.Double) => NearestOfInteger(term, value.Integer),
                 (ScalarKind.Decimal, ScalarKind.Integer) => Exact(term, (Int128)value.Decimal),
                 (ScalarKind.Decimal, ScalarKind.Double) => Nearest(term, value.Decimal),
                 (ScalarKind.Double, ScalarKind.Integer) => Saturated(term, value.Double),
@@ -88,6 +86,12 @@ internal static class Arithmetic
     private static Scalar Nearest<T>(Term term, T value)
         where T : INumber<T> =>
         term.Form == KeyForms.Float ? Scalar.Of(float.CreateChecked(value)) : Scalar.Of(double.CreateChecked(value));
+
+    /// <summary>.NET rounds an Int128 to a float twice, so a value that fits is cast from 64 bits, as in the caller's C#.</summary>
+    private static Scalar NearestOfInteger(Term term, Int128 value) =>
+        value < long.MinValue || value > ulong.MaxValue ? Rounded(term, (double)value)
+        : value < 0 ? Nearest(term, (long)value)
+        : Nearest(term, (ulong)value);
 
     private static Scalar Wrapped(Term term, Int128 value)
     {
