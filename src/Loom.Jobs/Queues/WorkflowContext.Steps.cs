@@ -213,6 +213,7 @@ public sealed partial class WorkflowContext
         ArgumentNullException.ThrowIfNull(run);
         ArgumentOutOfRangeException.ThrowIfLessThan(options?.MaxAttempts ?? 1, 1, nameof(options));
         JobOptions.CheckTimeout(options?.Timeout);
+        RequireStorableResult<T>(name);
         return Add<T>(
             new(JobStepKind.Step, name)
             {
@@ -227,6 +228,27 @@ public sealed partial class WorkflowContext
                 UndoNeedsResult = undoNeedsResult,
             }
         );
+    }
+
+    /// <summary>
+    /// Parks the job if no value of a step's result type can be stored, as with a union. If Loom noticed that only after
+    /// the step, the fixed workflow would have to run the step a second time.
+    /// </summary>
+    private void RequireStorableResult<T>(string step)
+    {
+        if (typeof(T) == typeof(NoResult))
+        {
+            return;
+        }
+
+        try
+        {
+            _ = StoreJson.Of<T>(Job.Json);
+        }
+        catch (NotSupportedException refusal)
+        {
+            replay.Stop(WorkflowFaults.NotStored($"The result of the step '{step}'", JobValues.WhyNotStored(refusal)!));
+        }
     }
 
     private Task<T> Add<T>(StepCall call)

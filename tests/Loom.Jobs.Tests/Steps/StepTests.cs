@@ -282,6 +282,28 @@ public sealed class StepTests
     }
 
     [Test]
+    public async Task A_step_does_not_run_if_no_value_of_its_result_type_can_be_stored()
+    {
+        await using StepQueue queue = new();
+        queue["main"] = job => job.StepAsync("charge", _ => ChargeAsync(new ReceiptOrReason(7)));
+
+        JobInfo parked = await queue.BeginAsync();
+        Assert.That(parked.IsParked);
+        Assert.That(parked.Error, Does.Contain("'charge'").And.Contain("ReceiptOrReason is a union"));
+        Assert.That(queue.Notes, Is.Empty);
+
+        queue["main"] = job => job.StepAsync("charge", _ => ChargeAsync(7));
+        await queue.Jobs.RetryAsync(StepQueue.Id);
+        await queue.ExpectAsync(JobState.Done, "charge");
+
+        async Task<T> ChargeAsync<T>(T result)
+        {
+            await queue.Note("charge");
+            return result;
+        }
+    }
+
+    [Test]
     public async Task A_step_cannot_wait_and_only_a_step_commits_with_a_step()
     {
         await using StepQueue queue = new();
@@ -370,4 +392,6 @@ public sealed class StepTests
     private sealed record OldDisk(string Name);
 
     private sealed record NewDisk(string Name, bool IsEncrypted);
+
+    private union ReceiptOrReason(int, string);
 }
