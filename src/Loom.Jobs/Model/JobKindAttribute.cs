@@ -1,5 +1,8 @@
 using System.Reflection;
+using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Core.Records;
 
 namespace Loom.Jobs;
 
@@ -30,11 +33,12 @@ public sealed class JobKindAttribute(string name) : Attribute
         );
 
     /// <summary>Returns the kind under which a signal of this type is sent and awaited.</summary>
+    /// <param name="json">The JSON options of the store.</param>
     /// <exception cref="ArgumentException">
     /// The type has no kind, or is derived from a polymorphic base class, which must be used in its place.
     /// </exception>
-    internal static string OfSignal<T>() =>
-        Known<T>.PolymorphicBase is { } baseType
+    internal static string OfSignal<T>(JsonSerializerOptions? json) =>
+        (PolymorphicBaseByOptions<T>(json) ?? Known<T>.PolymorphicBase) is { } baseType
             ? throw new ArgumentException(
                 $"A signal is known by its type, so a {typeof(T).Name} would never reach a wait for {baseType.Name}. Nothing was written. Send it and wait for it as {baseType.Name}: SignalAsync<{baseType.Name}> and WaitForSignalAsync<{baseType.Name}>."
             )
@@ -67,6 +71,27 @@ public sealed class JobKindAttribute(string name) : Attribute
         }
     }
 
+    /// <summary>
+    /// Returns the topmost base class that is polymorphic under a store's own JSON options, or null if there is none.
+    /// Options need no attribute for that: they can infer the derived types of all closed classes, or list them in a modifier.
+    /// </summary>
+    private static Type? PolymorphicBaseByOptions<T>(JsonSerializerOptions? json)
+    {
+        if (json is null || StoreJson.Of<T>(json) is not JsonValues<T> { Contract.Options: var options })
+        {
+            return null;
+        }
+
+        return TopmostBaseOf(typeof(T), parent =>
+            options.TryGetTypeInfo(parent, out JsonTypeInfo? type) && type.PolymorphismOptions is not null
+        );
+    }
+
+    private static Type? TopmostBaseOf(Type type, Func<Type, bool> matches) =>
+        type.BaseType is not { } parent || parent == typeof(object) || parent == typeof(ValueType)
+            ? null
+            : TopmostBaseOf(parent, matches) ?? (matches(parent) ? parent : null);
+
     /// <summary>Caches what reflection has found out about a type.</summary>
     private static class Known<T>
     {
@@ -79,12 +104,7 @@ public sealed class JobKindAttribute(string name) : Attribute
         /// <summary>
         /// The topmost base class whose attributes list or infer its derived types, or null if the type has no such base.
         /// </summary>
-        public static readonly Type? PolymorphicBase = PolymorphicBaseOf(typeof(T));
-
-        private static Type? PolymorphicBaseOf(Type type) =>
-            type.BaseType is not { } parent
-                ? null
-                : PolymorphicBaseOf(parent) ?? (HasDerivedTypes(parent) ? parent : null);
+        public static readonly Type? PolymorphicBase = TopmostBaseOf(typeof(T), HasDerivedTypes);
 
         private static bool HasDerivedTypes(Type type) =>
             type.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false)

@@ -151,7 +151,7 @@ public sealed partial class JobQueue
     }
 
     private Sending SignalOf<T>(string id, T signal, SignalOptions? options) =>
-        SignalOf(id, JobKindAttribute.OfSignal<T>(), ToBytes(signal).ToArray(), options);
+        SignalOf(id, JobKindAttribute.OfSignal<T>(store?.JsonOptions), ToBytes(signal).ToArray(), options);
 
     private static Sending SignalOf(string id, string kind, ReadOnlyMemory<byte> value, SignalOptions? options)
     {

@@ -40,7 +40,7 @@ public sealed partial class WorkflowContext
     /// <exception cref="JobCanceledException">The job was cancelled, or has passed its deadline.</exception>
     public Task<T> WaitForSignalAsync<T>(TimeSpan timeout, string? key = null)
     {
-        SignalAddress address = SignalAddress.Of(JobKindAttribute.OfSignal<T>(), key);
+        SignalAddress address = SignalAddress.Of(JobKindAttribute.OfSignal<T>(Job.Json), key);
         return Add<T>(
             new(JobStepKind.Signal, Numbered(address.Name)) { Delay = CheckedWait(timeout), Address = address }
         );
@@ -62,7 +62,7 @@ public sealed partial class WorkflowContext
     public IDisposable OnSignal<T>(Action<T> handler)
     {
         ArgumentNullException.ThrowIfNull(handler);
-        string kind = JobKindAttribute.OfSignal<T>();
+        string kind = JobKindAttribute.OfSignal<T>(Job.Json);
         SignalHandler<T> registration = new(replay, kind, Numbered, handler);
         registration.AwaitNext();
         return registration;

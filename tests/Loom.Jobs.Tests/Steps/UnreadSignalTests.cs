@@ -1,4 +1,6 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -180,6 +182,35 @@ public sealed class UnreadSignalTests
         Assert.That(queue.Notes, Is.EqualTo(nameof(Accepted)));
     }
 
+    [Test]
+    public async Task A_signal_must_be_sent_as_the_base_that_the_options_make_polymorphic([Values] bool isInferred)
+    {
+        JsonSerializerOptions json = isInferred
+            ? new() { InferClosedTypePolymorphism = true }
+            : new() { TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { ListVotes } } };
+        await using StepQueue queue = new(options: new() { JsonOptions = json });
+        queue["main"] = async job =>
+            await queue.Step(job, (await job.WaitForSignalAsync<Vote>(FromDays(1))).GetType().Name);
+        await queue.BeginAsync();
+
+        await Assert.ThatAsync(
+            () => queue.Jobs.SignalAsync(Id, new Yes()),
+            Throws.ArgumentException.With.Message.Contains("SignalAsync<Vote>")
+        );
+        await queue.Jobs.SignalAsync<Vote>(Id, new Yes());
+        await queue.RunAsync();
+
+        Assert.That(queue.Notes, Is.EqualTo(nameof(Yes)));
+
+        static void ListVotes(JsonTypeInfo type)
+        {
+            if (type.Type == typeof(Vote))
+            {
+                type.PolymorphismOptions = new() { DerivedTypes = { new(typeof(Yes), "yes") } };
+            }
+        }
+    }
+
     private static Task SendAsync(StepQueue queue, int amount, string? signalId = null) =>
         queue.Jobs.SignalOrEnqueueAsync(
             "payload",
@@ -203,4 +234,8 @@ public sealed class UnreadSignalTests
     private closed record Verdict;
 
     private sealed record Accepted : Verdict;
+
+    private closed record Vote;
+
+    private sealed record Yes : Vote;
 }
