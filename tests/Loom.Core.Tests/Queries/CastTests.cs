@@ -1,4 +1,6 @@
+using System.Numerics;
 using Loom.Core.Model;
+using Loom.Core.Records;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Queries;
@@ -57,6 +59,34 @@ internal sealed class CastTests
             Cast(Scalar.Of(single), KeyForms.Decimal).Decimal,
             Is.EqualTo(0.100000001490116119384765625m).And.EqualTo((decimal)single)
         );
+    }
+
+    [Test]
+    public void A_double_beyond_the_range_of_an_integer_becomes_its_limit(
+        [Values(300.7, 4464, 70000, 5e9, 1e19, 1e300, double.PositiveInfinity, double.NaN, 0.9)] double size,
+        [Values(1, -1)] int sign
+    )
+    {
+        double number = sign * size;
+        using (Assert.EnterMultipleScope())
+        {
+            RequireSame((byte)number);
+            RequireSame((sbyte)number);
+            RequireSame((short)number);
+            RequireSame((ushort)number);
+            RequireSame((int)number);
+            RequireSame((uint)number);
+            RequireSame((long)number);
+            RequireSame((ulong)number);
+        }
+
+        void RequireSame<T>(T expected)
+            where T : IBinaryInteger<T>
+        {
+            Term cast = new Term(TermKind.Convert).WithType(typeof(T));
+            Int128 actual = Arithmetic.Convert(cast, Scalar.Of(number), charge: null).Integer;
+            Assert.That(actual, Is.EqualTo(Int128.CreateChecked(expected)), typeof(T).Name);
+        }
     }
 
     private static Scalar Cast(Scalar value, string form) =>

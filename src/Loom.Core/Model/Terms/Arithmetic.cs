@@ -103,12 +103,11 @@ internal static class Arithmetic
     private static Scalar Exact(Term term, Int128 value) =>
         Wrapped(term, value).Integer == value ? Scalar.Of(value) : Scalar.Null;
 
-    private static Scalar Saturated(Term term, double value) =>
-        (term.Bits, term.IsUnsigned) switch
-        {
-            (64, true) => Scalar.Of((Int128)ulong.CreateSaturating(value)),
-            (64, false) => Scalar.Of(long.CreateSaturating(value)),
-            (32, true) => Scalar.Of(uint.CreateSaturating(value)),
-            _ => Wrapped(term, int.CreateSaturating(value)),
-        };
+    /// <summary>Cuts off the fraction. A value that the type cannot hold becomes its nearest limit, and NaN becomes 0.</summary>
+    private static Scalar Saturated(Term term, double value)
+    {
+        Int128 count = Int128.One << term.Bits;
+        Int128 least = term.IsUnsigned ? 0 : -count / 2;
+        return Scalar.Of(Int128.Clamp(Int128.CreateSaturating(value), least, least + count - 1));
+    }
 }
