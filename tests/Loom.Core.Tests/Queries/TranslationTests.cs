@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Linq.Expressions;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.TestNodes;
@@ -262,6 +263,107 @@ internal sealed class TranslationTests
         Assert.That(await map.SumAsync(o => (long)o.Count), Is.EqualTo(1L + int.MaxValue));
     }
 
+    [Test]
+    public async Task A_call_that_uses_an_array_as_a_span_runs()
+    {
+        LoomMap<int, Item> map = await FillAsync(new() { Count = 1 }, new() { Count = 7 });
+        int[] limits = [1, 5];
+
+        Assert.That(await map.CountAsync(o => o.Count < limits.Max()), Is.EqualTo(1));
+        Assert.That(await map.Select(o => new[] { o.Count, 3 }.Min()).ToListAsync(), Is.EqualTo([1, 3]));
+        Assert.That(await map.Select(o => limits.IndexOf(o.Count)).ToListAsync(), Is.EqualTo([0, -1]));
+        Assert.That(await map.CountAsync(o => o.Count < limits.AsEnumerable().Max()), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_fraction_of_a_unit_of_time_is_cut_off_as_in_CSharp()
+    {
+        double[] counts = [19.99, -19.99, 0.1, 1.0 / 3, 2, 1234.5678901234];
+        Item[] items = Array.ConvertAll(counts, count => new Item { Weight = count, At = DateTime.UnixEpoch });
+        LoomMap<int, Item> map = await FillAsync(items);
+        Expression<Func<Item, DateTime>>[] times =
+        [
+            o => o.At.AddSeconds(o.Weight),
+            o => o.At.AddMinutes(o.Weight),
+            o => o.At.AddHours(o.Weight),
+            o => o.At.AddDays(o.Weight),
+            o => o.At.AddSeconds(19.99),
+        ];
+
+        foreach (Expression<Func<Item, DateTime>> time in times)
+        {
+            List<DateTime> computed = await map.GroupBy(time).Select(group => group.Key).ToListAsync();
+            Assert.That(computed, Is.EquivalentTo(items.Select(time.Compile()).Distinct()), time.ToString());
+        }
+    }
+
+    [Test]
+    public async Task An_extension_operator_is_refused_as_any_code_of_the_application()
+    {
+        LoomMap<int, Item> map = SuiteStore.Open().Map<int, Item>("items");
+        await Assert.ThatAsync(
+            () => map.AnyAsync(o => o.Tenant < "b"),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("record.Tenant < ")
+        );
+    }
+
+    [Test]
+    public async Task A_property_that_a_derived_type_stores_under_another_name_needs_a_cast()
+    {
+        LoomMap<int, Happening> map = SuiteStore.Open().Map<int, Happening>("events");
+        await map.PutAsync(1, new Opened { TenantId = 5 });
+        await map.PutAsync(2, new Closed { TenantId = 5 });
+
+        await Assert.ThatAsync(
+            () => map.Where(x => x.TenantId != 5).ExecuteDeleteAsync(),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("x is Opened ? ((Opened)x).TenantId")
+        );
+        Assert.That(
+            await map.CountAsync(x => (x is Opened ? ((Opened)x).TenantId : ((Closed)x).TenantId) == 5),
+            Is.EqualTo(2)
+        );
+    }
+
+    [Test]
+    public async Task A_query_is_not_written_as_JSON_in_place_of_its_results()
+    {
+        LoomMap<int, Item> map = await FillAsync(new Item { Count = 3 });
+        LoomQuery<int> query = map.Select(o => o.Count);
+        foreach (object response in (object[])[map, query, map.WithKeys(), new { Items = query }])
+        {
+            Assert.That(
+                () => JsonSerializer.Serialize(response),
+                Throws.TypeOf<NotSupportedException>().With.Message.Contains("ToListAsync()")
+            );
+        }
+
+        using MemoryStream streamed = new();
+        await JsonSerializer.SerializeAsync(streamed, query.AsAsyncEnumerable());
+        Assert.That(streamed.ToArray(), Is.EqualTo("[3]"u8.ToArray()));
+        Assert.That(JsonSerializer.Serialize(await query.ToListAsync()), Is.EqualTo("[3]"));
+    }
+
+    [Test]
+    public async Task The_advice_for_a_whole_group_works()
+    {
+        LoomMap<int, Item> map = await FillAsync(new() { Name = "a" }, new() { Name = "a" }, new() { Name = "b" });
+        await Assert.ThatAsync(
+            () => map.GroupBy(o => o.Tenant).ToDictionaryAsync(g => g.Key, g => g.Count()),
+            Throws
+                .TypeOf<NotSupportedException>()
+                .With.Message.Contains("Select(g => new { g.Key, Count = g.Count() })")
+        );
+
+        Dictionary<string, int> counts = await map.GroupBy(o => o.Tenant)
+            .Select(g => new { g.Key, Count = g.Count() })
+            .ToDictionaryAsync(g => g.Key, g => g.Count);
+        List<string> tenantOfEachName = await map.GroupBy(o => new { o.Tenant, o.Name })
+            .Select(g => g.Key.Tenant)
+            .ToListAsync();
+        Assert.That(counts[""], Is.EqualTo(3));
+        Assert.That(tenantOfEachName.CountBy(tenant => tenant).Single().Value, Is.EqualTo(2));
+    }
+
     private static bool IsOdd(int number) => number % 2 == 1;
 
     private static async Task<LoomMap<int, Item>> FillAsync(params Item[] items)
@@ -270,6 +372,19 @@ internal sealed class TranslationTests
         await map.FillAsync(items);
         return map;
     }
+
+    [JsonNamingPolicy(JsonKnownNamingPolicy.SnakeCaseLower)]
+    [JsonDerivedType(typeof(Opened), "opened")]
+    [JsonDerivedType(typeof(Closed), "closed")]
+    private abstract record Happening
+    {
+        public int TenantId { get; init; }
+    }
+
+    private sealed record Opened : Happening;
+
+    [JsonNamingPolicy(JsonKnownNamingPolicy.SnakeCaseLower)]
+    private sealed record Closed : Happening;
 
     private sealed class Profile
     {
@@ -305,5 +420,15 @@ internal sealed class TranslationTests
 
         public override void Write(Utf8JsonWriter writer, decimal value, JsonSerializerOptions options) =>
             writer.WriteNumberValue(value * 100);
+    }
+}
+
+file static class OrdinalOrder
+{
+    extension(string)
+    {
+        public static bool operator <(string left, string right) => string.CompareOrdinal(left, right) < 0;
+
+        public static bool operator >(string left, string right) => string.CompareOrdinal(left, right) > 0;
     }
 }

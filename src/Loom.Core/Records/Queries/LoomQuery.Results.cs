@@ -1,10 +1,11 @@
 using System.Linq.Expressions;
+using System.Text.Json.Serialization;
 using Loom.Core.Records;
 
 namespace Loom;
 
 // The calls that run a query for its results.
-public partial class LoomQuery<T>
+public partial class LoomQuery<T> : IJsonOnSerializing
 {
     /// <summary>Reads all results into a list.</summary>
     public Task<List<T>> ToListAsync(CancellationToken cancellationToken = default) =>
@@ -40,6 +41,15 @@ public partial class LoomQuery<T>
     /// <remarks>A query is no <see cref="IAsyncEnumerable{T}"/>, because that would let a LINQ call run in C# by accident.</remarks>
     public IAsyncEnumerator<T> GetAsyncEnumerator(CancellationToken cancellationToken = default) =>
         AsAsyncEnumerable().GetAsyncEnumerator(cancellationToken);
+
+    /// <summary>
+    /// Refuses to be written as JSON. An endpoint may return a query of EF Core as it is, but for this one it would respond with
+    /// an empty object and no error.
+    /// </summary>
+    void IJsonOnSerializing.OnSerializing() =>
+        throw new NotSupportedException(
+            "A query or a map of Loom is not its results, so it cannot be written as JSON. End it with await ToListAsync(), or with AsAsyncEnumerable() to stream the results."
+        );
 
     /// <summary>Reads one page of results. A cursor is only a place in the order, so each page has the present records.</summary>
     /// <remarks>

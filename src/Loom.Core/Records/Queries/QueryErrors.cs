@@ -28,7 +28,7 @@ internal static class QueryErrors
 
     public static NotSupportedException WholeGroup(string expression) =>
         new(
-            $"{expression} needs the records of a group, and the store returns only its Key, and its Count, Sum, Min, Max and Average. To count distinct values, group by those too, and count the results."
+            $"{expression} needs the records of a group, and the store returns only its Key, and its Count, Sum, Min, Max and Average. Select those, also before ToDictionaryAsync, as in Select(g => new {{ g.Key, Count = g.Count() }}). To count distinct values, group by those too, and count the results in C#."
         );
 
     public static NotSupportedException LongList(string list, int max) =>

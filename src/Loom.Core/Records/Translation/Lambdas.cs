@@ -6,7 +6,7 @@ using Loom.Core.Values;
 
 namespace Loom.Core.Records;
 
-/// <summary>Joins, runs and shows the expressions of lambdas. It compiles nothing, so it is quick and works in a native program.</summary>
+/// <summary>Joins, runs and shows the expressions of lambdas. It compiles only what it cannot interpret, so it is quick and works in a native program.</summary>
 internal static class Lambdas
 {
     /// <summary>Returns the body of a lambda, with these expressions in the places of its parameters.</summary>
@@ -63,7 +63,7 @@ internal static class Lambdas
         Expression body = Replace(expression, Substitute);
         return Expression
             .Lambda<Func<object?[], object?>>(Expression.Convert(body, typeof(object)), values)
-            .Compile(preferInterpretation: true);
+            .Compile(preferInterpretation: !MustBeCompiled(body));
 
         Expression? Substitute(Expression node) =>
             node switch
@@ -71,7 +71,7 @@ internal static class Lambdas
                 ParameterExpression parameter when parameters.IndexOf(parameter) is >= 0 and var at =>
                     Expression.Convert(Expression.ArrayIndex(values, Expression.Constant(at)), parameter.Type),
 
-                // C# binds the Contains of an array to a span, which the interpreter cannot hold.
+                // C# binds the Contains of an array to a span. It is too common to compile each lambda that has it.
                 MethodCallExpression { Method.Name: "Contains", Arguments: [var span, var item, ..] } call
                     when WithoutSpan(span) != span => Expression.Invoke(
                     Expression.Constant((Func<object?, object?, object?, bool>)Contains),
@@ -106,6 +106,29 @@ internal static class Lambdas
                     : null
             )
             .ToString();
+
+    /// <summary>
+    /// Returns whether an expression has a span, which the interpreter cannot hold. C# binds many calls on an array to a
+    /// span, such as <c>Max</c> and <c>SequenceEqual</c>.
+    /// </summary>
+    /// <exception cref="NotSupportedException">It has one, and this is a native program, which can only interpret.</exception>
+    private static bool MustBeCompiled(Expression expression)
+    {
+        bool hasSpan = false;
+        Replace(expression, node =>
+        {
+            hasSpan |= node.Type.IsByRefLike;
+            return null;
+        });
+        if (hasSpan && !RuntimeFeature.IsDynamicCodeSupported)
+        {
+            throw new NotSupportedException(
+                "A native program cannot run a lambda that uses an array as a span. Put AsEnumerable() behind the array, as in array.AsEnumerable().Max()."
+            );
+        }
+
+        return hasSpan;
+    }
 
     private static bool Contains(object? array, object? item, object? comparer) =>
         array is IEnumerable items

@@ -122,6 +122,7 @@ internal sealed class StoredPlaces
             );
         }
 
+        RequireOneName(contract, storedAs, member);
         bool hasDefault = IndexedDefaults.TryFind(contract, member, out JsonElement? value);
         Term term = new(hasDefault ? TermKind.Member : TermKind.RequiredMember)
         {
@@ -135,6 +136,36 @@ internal sealed class StoredPlaces
         return new(term, StateMembers.ContractOf(member), MemberChecks.Of(contract, storedAs, member, source), () =>
             comparer.Value
         );
+    }
+
+    /// <summary>
+    /// Refuses a member that a derived type stores under another name, because a term reads one name in all records. That
+    /// happens with <c>[JsonNamingPolicy]</c>, which a derived class does not inherit from its base.
+    /// </summary>
+    private static void RequireOneName(JsonTypeInfo contract, JsonTypeInfo storedAs, JsonPropertyInfo member)
+    {
+        string name = JsonFaults.NameOf(member);
+        foreach (Type derived in storedAs.PolymorphismOptions?.DerivedTypes.Select(one => one.DerivedType) ?? [])
+        {
+            if (!contract.Type.IsAssignableFrom(derived) || derived.IsAbstract)
+            {
+                continue;
+            }
+
+            string[] storedNames =
+            [
+                .. from one in contract.Options.GetTypeInfo(derived).Properties
+                where JsonFaults.NameOf(one) == name
+                select one.Name,
+            ];
+            if (storedNames is [var other, ..] && !storedNames.Contains(member.Name))
+            {
+                string type = TypeFacts.NameOf(derived);
+                throw new NotSupportedException(
+                    $"{TypeFacts.NameOf(contract.Type)}.{name} is stored as '{member.Name}', but as '{other}' in {type}. Read it through a cast to each derived type, as in x is {type} ? (({type})x).{name} : …"
+                );
+            }
+        }
     }
 
     /// <summary>Reads a sample record, because only the code of a class knows the comparer of its set or dictionary.</summary>

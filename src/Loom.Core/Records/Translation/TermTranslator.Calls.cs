@@ -102,10 +102,10 @@ internal sealed partial class TermTranslator
                 ValueOf(time),
                 new Term(TermKind.Multiply, ValueOf(years), Term.Of(Scalar.Of(12))).WithType(typeof(long))
             ),
-            (var name, [var time, var count]) when isDate && UnitOf(name) is { } unit => new(
-                TermKind.Add,
+            (var name, [var time, var count]) when isDate && UnitOf(name) is { } unit => Later(
                 ValueOf(time),
-                DurationOf(unit, ValueOf(count))
+                unit,
+                count
             ),
             _ => throw Unknown(call),
         };
@@ -114,8 +114,43 @@ internal sealed partial class TermTranslator
     private static Term AbsoluteOf(Term number, Type type) =>
         new(TermKind.If, Logic.Less(number, ZeroOf(type)), Negated(number, type), number);
 
+    /// <summary>
+    /// Translates <c>AddDays</c> and its kin. They add the whole units and then the fraction, and cut off what is less than a
+    /// tick. A product of the unit and the count would be rounded, so 19.99 seconds would end one tick later than in C#.
+    /// </summary>
+    private Term Later(Term time, TimeSpan unit, Expression count)
+    {
+        Term units = ValueOf(count);
+        if (IsWhole(count, units))
+        {
+            return new(TermKind.Add, time, DurationOf(unit, units));
+        }
+
+        Term whole = Cast<long>(units);
+        Term fraction = new Term(TermKind.Subtract, units, Cast<double>(whole)).WithType(typeof(double));
+        Term ticks = new Term(TermKind.Multiply, fraction, Term.Of(Scalar.Of((double)unit.Ticks))).WithType(
+            typeof(double)
+        );
+        Term afterWhole = new(TermKind.Add, time, DurationOf(unit, whole));
+        return new(TermKind.Add, afterWhole, DurationOf(TimeSpan.FromTicks(1), Cast<long>(ticks)));
+    }
+
+    private static bool IsWhole(Expression count, Term units)
+    {
+        Type source = count is UnaryExpression { NodeType: ExpressionType.Convert } cast
+            ? cast.Operand.Type
+            : count.Type;
+        return Scalar.KindOf(ClrValues.FormOf(source)) == ScalarKind.Integer
+            || (
+                units is { Kind: TermKind.Constant, Value.Kind: ScalarKind.Double }
+                && double.IsInteger(units.Value.Double)
+            );
+    }
+
+    private static Term Cast<T>(Term number) => new Term(TermKind.Convert, number).WithType(typeof(T));
+
     private static Term DurationOf(TimeSpan unit, Term count) =>
-        new(TermKind.Multiply, Term.Of(Scalar.Of(unit)), new Term(TermKind.Convert, count).WithType(typeof(double)));
+        new(TermKind.Multiply, Term.Of(Scalar.Of(unit)), Cast<double>(count));
 
     private Term ResultOfString(MethodCallExpression call, Expression[] inputs)
     {

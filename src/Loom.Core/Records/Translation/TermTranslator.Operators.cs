@@ -35,9 +35,18 @@ internal sealed partial class TermTranslator
             _ => Logic.Less(right, left, orEqual: true),
         };
 
+    /// <summary>
+    /// Returns whether an operator is declared in a static class, as an extension. It is the application's code, although its
+    /// operands may be types of .NET, as with a <c>&lt;</c> for strings.
+    /// </summary>
+    private static bool IsExtensionOperator(Expression expression) =>
+        ((expression as BinaryExpression)?.Method ?? (expression as UnaryExpression)?.Method)?.DeclaringType
+            is { IsAbstract: true, IsSealed: true };
+
     private Term ResultOfOperator(Expression expression) =>
         expression switch
         {
+            _ when IsExtensionOperator(expression) => throw Unknown(expression),
             UnaryExpression { NodeType: ExpressionType.ArrayLength } length => CountOf(
                 SequenceOf(length.Operand),
                 length
