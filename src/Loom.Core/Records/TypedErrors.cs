@@ -50,6 +50,12 @@ internal static class TypedErrors
             $"The record {KeyText.Show(key)} has the property '{member}', which the type of this process lacks. {format} cannot keep it. Nothing was applied. Make this change in a process that knows the property (docs/embed/changing-types.md)."
         );
 
+    public static LoomException MayBeNewer(string key) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            $"The type of this process cannot read the record {KeyText.Show(key)}, which may have properties that only a newer class knows. MessagePack cannot keep them. Nothing was applied. Make this change in a process that has the newer class (docs/embed/changing-types.md)."
+        );
+
     public static LoomException Conflict(string key, int attempts) =>
         new(
             LoomErrorCode.Conflict,

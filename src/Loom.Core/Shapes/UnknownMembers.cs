@@ -30,6 +30,9 @@ internal sealed class UnknownMembers
     /// <summary>Whether the classes know all that a record may have, so that a put need not read the old record.</summary>
     public bool IsEmpty { get; }
 
+    /// <summary>Whether the shape lists a member that the classes lack.</summary>
+    public bool LacksMembers => lacking.Count > 0;
+
     /// <summary>Whether the classes lack a member without which other classes cannot read an object.</summary>
     public bool HasRequired { get; }
 

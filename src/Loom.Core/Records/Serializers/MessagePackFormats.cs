@@ -1,7 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
-using System.Runtime.Serialization;
-using System.Text.Json;
 using MessagePack;
 
 namespace Loom.Core.Records;
@@ -60,7 +57,7 @@ internal sealed partial class MessagePackFormats(Func<Type, string[]>? allowedOf
 
         return allowedOf is null
             ? Wrap(typeof(Fresh<,,>), standard)
-            : Wrap(typeof(KnownMembers<,,>), standard, KeysOf(type), allowedOf(type));
+            : Wrap(typeof(KnownMembers<,,>), standard, MessagePackMembers.KeysOf(type), allowedOf(type));
 
         object? Wrap(Type guard, object? inner, params object[] more) =>
             inner is null
@@ -70,53 +67,6 @@ internal sealed partial class MessagePackFormats(Func<Type, string[]>? allowedOf
                     [inner, .. more]
                 );
     }
-
-    /// <summary>Returns the public properties and fields of a type, which MessagePack writes unless they are ignored.</summary>
-    public static MemberInfo[] MembersOf(Type type) =>
-        [.. type.GetProperties().Where(IsGetter), .. type.GetFields().Where(one => !one.IsStatic)];
-
-    private static bool IsGetter(PropertyInfo property) =>
-        property.GetMethod is { IsPublic: true, IsStatic: false } && property.GetIndexParameters().Length == 0;
-
-    public static bool IsIgnored(MemberInfo member) =>
-        member.IsDefined(typeof(IgnoreMemberAttribute)) || member.IsDefined(typeof(IgnoreDataMemberAttribute));
-
-    /// <summary>Returns the name or the number under which a member is stored.</summary>
-    public static object KeyOf(MemberInfo member, Type owner)
-    {
-        if (member.GetCustomAttribute<KeyAttribute>() is { } key)
-        {
-            return key.StringKey ?? (object)key.IntKey!;
-        }
-
-        if (NamingOf(owner) is { } naming)
-        {
-            return naming.ConvertName(member.Name);
-        }
-
-        if (member.GetCustomAttribute<DataMemberAttribute>() is not { } data)
-        {
-            return member.Name;
-        }
-
-        return data.Order >= 0 ? (object)data.Order : data.Name ?? member.Name;
-    }
-
-    private static HashSet<object> KeysOf(Type type) =>
-        [.. MembersOf(type).Where(member => !IsIgnored(member)).Select(member => KeyOf(member, type))];
-
-    // MessagePack converts names by the same rules as System.Text.Json.
-    private static JsonNamingPolicy? NamingOf(Type type) =>
-        type.GetCustomAttribute<MessagePackObjectAttribute>()?.KeyNamingPolicy switch
-        {
-            KeyNamingPolicy.CamelCase => JsonNamingPolicy.CamelCase,
-            KeyNamingPolicy.PascalCase => JsonNamingPolicy.PascalCase,
-            KeyNamingPolicy.SnakeCaseLower => JsonNamingPolicy.SnakeCaseLower,
-            KeyNamingPolicy.SnakeCaseUpper => JsonNamingPolicy.SnakeCaseUpper,
-            KeyNamingPolicy.KebabCaseLower => JsonNamingPolicy.KebabCaseLower,
-            KeyNamingPolicy.KebabCaseUpper => JsonNamingPolicy.KebabCaseUpper,
-            _ => null,
-        };
 
     // Any client of the cluster may have written the bytes. MessagePack's defaults are made for that, and their limit
     // on depth also ends a cycle. Two checks are off, because a record lacks the members that its type has gained.

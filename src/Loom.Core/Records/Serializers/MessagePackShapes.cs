@@ -39,7 +39,67 @@ internal sealed class MessagePackShapes : TypeTable<Type>
                 };
         }
 
-        return TypeFacts.IsOfRuntime(inner) ? new([ShapeForms.OfValue(type)]) : DescribeObject(inner);
+        if (!TypeFacts.IsOfRuntime(inner))
+        {
+            RefuseHiddenState(inner);
+            return DescribeObject(inner);
+        }
+
+        bool isBytes = inner == typeof(Memory<byte>) || inner == typeof(ReadOnlyMemory<byte>);
+        return inner.IsGenericType && !isBytes ? DescribeParts(inner) : new([ShapeForms.OfValue(type)]);
+    }
+
+    /// <summary>
+    /// Refuses a class with state that the shape could not vouch for. The round trip of a value does not find that, because an
+    /// update would first read the stored 100 as 0, and that 0 does come back.
+    /// </summary>
+    private static void RefuseHiddenState(Type type)
+    {
+        if (type.IsAbstract)
+        {
+            return;
+        }
+
+        MemberInfo[] stored = MessagePackMembers.Of(type);
+        if (Array.Find(stored, IsSkipped) is { } skipped)
+        {
+            throw ValueErrors.Refuse(
+                $"MessagePack would store {TypeFacts.NameOf(type)}.{skipped.Name} and not read it back",
+                "Give it a public setter, or a parameter in the public constructor. Or use the default JSON, which stores private properties too. Only if it need not be stored, mark it with [IgnoreDataMember]."
+            );
+        }
+
+        if (MessagePackMembers.AllowsPrivate(type) && Array.Find(StateField.Of(type), IsPrivate) is { } hidden)
+        {
+            throw ValueErrors.Refuse(
+                $"{TypeFacts.NameOf(type)}.{hidden.Name} is private, so Loom cannot check its changes in MessagePack",
+                "Make it a public property. Or use the default JSON, which stores private properties too."
+            );
+        }
+
+        bool IsSkipped(MemberInfo member) =>
+            IsState(member, type)
+            && !StateField.IsMarkedIgnored(member)
+            && !MessagePackMembers.IsReadBack(member, type);
+
+        bool IsPrivate(StateField field) =>
+            !field.IsIgnored
+            && !MessagePackMembers.IsIgnored(field.Property ?? (MemberInfo)field.Field)
+            && !Array.Exists(stored, one => one.Name == field.Name);
+    }
+
+    /// <summary>
+    /// Describes a tuple, a <c>KeyValuePair</c> or another generic type of .NET by its type arguments, which may be classes of
+    /// the application. Each name has the number of the parts, because MessagePack reads a tuple only with that very number.
+    /// </summary>
+    private TypeShape DescribeParts(Type type)
+    {
+        Type[] parts = type.GenericTypeArguments;
+        return new([ShapeForms.Object])
+        {
+            Source = type,
+            Members = [.. parts.Select((part, i) => Named($"Item{i + 1}Of{parts.Length}", "", part))],
+        };
     }
 
     /// <summary>
@@ -73,10 +133,10 @@ internal sealed class MessagePackShapes : TypeTable<Type>
                 Source = type,
                 Members =
                 [
-                    .. from member in MessagePackFormats.MembersOf(type)
-                    where !MessagePackFormats.IsIgnored(member) && IsState(member, type)
+                    .. from member in MessagePackMembers.Of(type)
+                    where IsState(member, type)
                     select Named(
-                        MessagePackFormats.KeyOf(member, type),
+                        MessagePackMembers.KeyOf(member, type),
                         member.Name,
                         (member as PropertyInfo)?.PropertyType ?? ((FieldInfo)member).FieldType
                     ),

@@ -46,8 +46,8 @@ internal sealed class MessagePackValues<T>(
         }
         catch (LoomException garbage) when (garbage.Code == LoomErrorCode.UnreadableRecord)
         {
-            // The error for such a record advises a put.
-            return next;
+            // The error for such a record advises a put. But it may also be a sound record of a newer class.
+            return unknown.LacksMembers || unknown.HasNewerValues ? throw TypedErrors.MayBeNewer(key) : next;
         }
     }
 
