@@ -19,28 +19,27 @@ internal static class ForgottenPuts
         [
             .. parts.OfType<IParameterReferenceOperation>().Where(one => IsSame(one.Parameter, transaction)),
         ];
-        if (
-            !uses.All(use =>
-                use.Parent is IInvocationOperation { TargetMethod.Name: "GetAsync" } read && read.Instance == use
-            )
-        )
+        if (!uses.All(use => CallOn(use)?.Name is "GetAsync" or "Query") || parts.Any(IsDeleteOfQuery))
         {
             return null;
         }
 
-        foreach (IVariableDeclaratorOperation variable in parts.OfType<IVariableDeclaratorOperation>())
-        {
-            ILocalReferenceOperation[] mentions =
-            [
-                .. parts.OfType<ILocalReferenceOperation>().Where(one => IsSame(one.Local, variable.Symbol)),
-            ];
-            bool isRecord = variable.Symbol.Type.IsReferenceType && variable.Descendants().Intersect(uses).Any();
+        IVariableDeclaratorOperation[] variables = [.. parts.OfType<IVariableDeclaratorOperation>()];
+        IOperation[] gets = [.. uses.Where(use => CallOn(use)!.Name == "GetAsync")];
+        IOperation[] queries = [.. uses.Except(gets)];
 
-            // Code that gets the object may put it through LoomTransaction.Current.
+        // A query also returns lists and objects of a Select, which a function may change as it likes.
+        ITypeSymbol[] recordTypes = [.. queries.Select(use => CallOn(use)!.TypeArguments.Last())];
+        IOperation[] results = [.. queries, .. variables.Where(one => Has(one, queries)).SelectMany(KeptMentionsOf)];
+        foreach (IVariableDeclaratorOperation variable in variables.Where(one => one.Symbol.Type.IsReferenceType))
+        {
+            IOperation source = (variable.Parent as IForEachLoopOperation)?.Collection ?? variable;
+            bool isRecord =
+                Has(variable, gets)
+                || (recordTypes.Any(type => IsSame(type, variable.Symbol.Type)) && Has(source, results));
             if (
                 isRecord
-                && !mentions.Any(IsPassedOn)
-                && mentions.Select(ChangeOf).FirstOrDefault(one => one is not null) is { } change
+                && KeptMentionsOf(variable).Select(ChangeOf).FirstOrDefault(one => one is not null) is { } change
             )
             {
                 return (change, variable.Symbol);
@@ -48,7 +47,25 @@ internal static class ForgottenPuts
         }
 
         return null;
+
+        // It returns none if other code gets the object, because that code may put it through LoomTransaction.Current.
+        IOperation[] KeptMentionsOf(IVariableDeclaratorOperation variable)
+        {
+            IOperation[] mentions =
+            [
+                .. parts.OfType<ILocalReferenceOperation>().Where(one => IsSame(one.Local, variable.Symbol)),
+            ];
+            return mentions.Any(IsPassedOn) ? [] : mentions;
+        }
     }
+
+    private static IMethodSymbol? CallOn(IOperation use) =>
+        use.Parent is IInvocationOperation call && call.Instance == use ? call.TargetMethod : null;
+
+    private static bool IsDeleteOfQuery(IOperation part) =>
+        part is IInvocationOperation { TargetMethod.Name: "ExecuteDeleteAsync" };
+
+    private static bool Has(IOperation whole, IOperation[] parts) => whole.DescendantsAndSelf().Intersect(parts).Any();
 
     private static bool IsSame(ISymbol one, ISymbol other) => SymbolEqualityComparer.Default.Equals(one, other);
 

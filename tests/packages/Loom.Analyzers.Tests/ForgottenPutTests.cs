@@ -35,6 +35,40 @@ internal sealed class ForgottenPutTests
     public async Task A_function_that_only_reads_or_may_write_gets_none(string code) =>
         Assert.That(await Commit(code).ErrorsAsync(), Is.Empty);
 
+    [TestCase("foreach (Customer ann in await t.Query(map).ToListAsync()) { ann.Visits++; PUT }")]
+    [TestCase("await foreach (var ann in t.Query(map).Where(one => one.Visits == 0)) { ann.Visit(); PUT }")]
+    [TestCase("var all = await t.Query(map).ToListAsync(); foreach (var ann in all) { ann.Visits++; PUT }")]
+    [TestCase("var ann = await t.Query(map).FirstOrDefaultAsync(); ann!.Visits++; PUT")]
+    public async Task After_the_advice_the_change_of_a_result_of_a_query_is_stored(string code)
+    {
+        Source wrong = Query(code.Replace("PUT", "", StringComparison.Ordinal));
+        Assert.That((await wrong.ErrorsAsync()).Select(one => one.Id), Is.EqualTo(["LOOMTXN002"]));
+
+        Source right = Query(code.Replace("PUT", """t.Put(map, "ann", ann);""", StringComparison.Ordinal));
+        Assert.That(await right.ErrorsAsync(), Is.Empty);
+        Assert.That(await right.RunAsync(), Is.EqualTo(1));
+    }
+
+    [TestCase("var all = await t.Query(map).ToListAsync(); all.Reverse();")]
+    [TestCase("var tags = await t.Query(map).Select(one => one.Tags).FirstAsync(); tags.Clear();")]
+    [TestCase(
+        "var all = await t.Query(map).ToListAsync(); foreach (var ann in all) { ann.Visit(); Customer.Save(ann); }"
+    )]
+    [TestCase("var ann = await t.Query(map).FirstAsync(); ann.Visit(); await t.Query(map).ExecuteDeleteAsync();")]
+    public async Task A_function_that_changes_no_record_of_its_query_or_may_write_gets_none(string code) =>
+        Assert.That(await Query(code).ErrorsAsync(), Is.Empty);
+
+    private static Source Query(string code) =>
+        new(
+            $$"""
+            LoomMap<string, Customer> map = store.Map<string, Customer>("customers");
+            await map.PutAsync("ann", new Customer());
+            await store.CommitAsync(async t => { {{code}} });
+            return (await map.GetAsync("ann"))!.Visits;
+            """,
+            Types
+        );
+
     private static Source Commit(string code) =>
         new(
             $$"""
