@@ -1,4 +1,5 @@
 """The NuGet packages and the tool: opened, installed from a local feed, and run."""
+import json
 import os
 import re
 import shutil
@@ -148,6 +149,24 @@ class Packages(Case):
                 if other in LIBRARIES:
                     self.assertNotIn("Analyzers", needed.get("exclude", ""))
                     self.assertRegex(needed.get("include", "All"), "All|Analyzers")
+
+    def test_the_analyzers_of_messagepack_reach_only_a_project_that_refers_to_it(self):
+        project = self.folder / "analyzed"
+        project.mkdir()
+        self.write_project(project, "Microsoft.NET.Sdk", "Library", ["Loom.Store"])
+
+        def packages_with_analyzers():
+            items = json.loads(run("dotnet", "build", project, "-t:Build", "-getItem:Analyzer", env=QUICK))["Items"]
+            return {analyzer.get("NuGetPackageId") for analyzer in items["Analyzer"]}
+
+        found = packages_with_analyzers()
+        self.assertIn("Loom.Core", found)
+        self.assertNotIn("MessagePack", found)
+        self.assertNotIn("SerializerFoundation", found)
+
+        version = dependencies(self.feed, "Loom.Core")["MessagePack"].get("version")
+        run("dotnet", "add", project, "package", "MessagePack", "--version", version, "--no-restore", env=QUICK)
+        self.assertIn("MessagePack", packages_with_analyzers())
 
     def test_a_program_that_refers_to_the_store_alone_runs(self):
         project = self.folder / "program"

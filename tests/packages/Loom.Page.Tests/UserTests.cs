@@ -173,4 +173,18 @@ internal sealed class UserTests : BrowserTest
         await Button("Log out").ClickAsync();
         await Expect(Button("Log in")).ToBeVisibleAsync();
     }
+
+    [Test]
+    public async Task An_open_page_shows_the_login_without_fetching_a_script()
+    {
+        await using InProcessCluster<WebApplication> fleet = await new DashboardKind().StartClusterAsync("east1");
+        await Tab.GotoAsync(fleet.Url("east1") + "#/members");
+        await Expect(Button("Add a member")).ToBeVisibleAsync();
+
+        // As if the member went away just after it has refused the page.
+        await Tab.RouteAsync("**/*.js", route => route.AbortAsync());
+        await fleet.AddUsersAsync("east1");
+
+        await Expect(Button("Log in")).ToBeVisibleAsync();
+    }
 }

@@ -20,7 +20,6 @@ internal static class Advice
         ($"Write `(?<code>= .*?)` behind the constructor parameter of {Member}", SetParameterDefault),
         ($"Declare {Member} with `(?<code>.*?)` and without required", Redeclare),
         ($@"Put a \? behind the type of {Member} and give it no initializer", MakeNullable),
-        ($"{Member} in a record that lacks this property.* Replace its init with set", ReplaceInit),
     ];
 
     /// <summary>Returns the source after the one edit that the message asks for.</summary>
@@ -75,9 +74,6 @@ internal static class Advice
     /// <summary>Returns the initializer that only takes the parameter of a primary constructor, and so is no default.</summary>
     private static string ArgumentOf(PropertyDeclarationSyntax property) =>
         property.Initializer?.Value is IdentifierNameSyntax parameter ? $" = {parameter};" : "";
-
-    private static TextChange ReplaceInit(Place place, string code) =>
-        new(place.Property!.AccessorList!.Accessors.Single(one => one.Keyword.Text == "init").Keyword.Span, "set");
 
     /// <summary>A member of a class. A positional record has only a parameter for it.</summary>
     private sealed record Place(TypeDeclarationSyntax Type, string Name)

@@ -130,7 +130,7 @@ internal sealed class ClassChangeTests
 
         Assert.That(failures, Is.Empty, string.Join("\n\n", failures));
         await TestContext.Out.WriteLineAsync(
-            $"Of {all.Length} changes, {all.Count(one => one.Edits == 0)} need no edit, {all.Count(one => one.Edits == 1)} one, and {all.Count(one => one.Edits == 2)} two in one line."
+            $"Of {all.Length} changes, {all.Count(one => one.HasNeededAnEdit)} need an edit of one line, and the others none."
         );
     }
 

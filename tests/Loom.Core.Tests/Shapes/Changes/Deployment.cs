@@ -21,8 +21,8 @@ internal sealed class Deployment(ClassChange change, ClassForm form)
 
     public IEnumerable<SourceRelease> Releases => earlier is null ? [old, next] : [earlier, old, next];
 
-    /// <summary>The number of edits that the change has cost.</summary>
-    public int Edits => next.Edits;
+    /// <summary>Whether the change has cost an edit of the source.</summary>
+    public bool HasNeededAnEdit => next.HasUsedItsEdit;
 
     public override string ToString() => $"{change.Name} ({string.Join(" => ", Releases.Select(FirstLineOf))})";
 

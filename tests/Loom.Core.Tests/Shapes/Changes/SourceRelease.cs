@@ -20,7 +20,9 @@ internal sealed partial class SourceRelease
     private static int count;
 
     private readonly Column column;
-    private readonly List<string> followed = [];
+
+    // The error whose advice the source has followed.
+    private string? followed;
     private Assembly assembly = null!;
 
     public SourceRelease(ClassForm form, Column column, string? unfit = null)
@@ -33,15 +35,8 @@ internal sealed partial class SourceRelease
 
     public string Source { get; private set; }
 
-    /// <summary>The number of edits that errors have asked for.</summary>
-    public int Edits => followed.Count;
-
-    /// <summary>
-    /// Whether the release has had its one edit. A context refuses each <c>init</c> with an initializer, whatever has changed. So
-    /// one more edit of the same line may follow that one.
-    /// </summary>
-    public bool HasUsedItsEdit =>
-        followed.Count > 1 || followed.Exists(one => !one.Contains("Replace its init", StringComparison.Ordinal));
+    /// <summary>Whether the release has had the one edit that an error may ask for.</summary>
+    public bool HasUsedItsEdit => followed is not null;
 
     public JsonSerializerContext? Context { get; private set; }
 
@@ -64,12 +59,11 @@ internal sealed partial class SourceRelease
     public void Follow(string message)
     {
         Source = Advice.Apply(message, Source);
-        followed.Add(message);
+        followed = message;
     }
 
     public object? ValueOf(Sample sample) =>
-        sample == Sample.First
-        && followed.Exists(one => one.Contains("it is null in those records", StringComparison.Ordinal))
+        sample == Sample.First && followed?.Contains("it is null in those records", StringComparison.Ordinal) == true
             ? null
             : TypeNamed("Samples").GetProperty($"{sample}")!.GetValue(null);
 
