@@ -14,7 +14,8 @@ public static partial class LoomStoreExtensions
     /// </summary>
     /// <remarks>
     /// <para>The function may run several times, so it must have no effects outside the transaction. At most one run is
-    /// applied. If it throws, nothing is applied and you get its exception.</para>
+    /// applied. Each <c>return</c> commits the writes so far, also an early one with an error code. To roll back, throw: then
+    /// nothing is applied, and you get the exception.</para>
     /// <para>A read of the same store inside the function, such as <c>map.GetAsync</c>, is part of the transaction. A
     /// write that bypasses the transaction, such as <c>map.PutAsync</c>, throws
     /// <see cref="InvalidOperationException"/>.</para>

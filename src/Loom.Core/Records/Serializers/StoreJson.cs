@@ -49,8 +49,11 @@ internal static class StoreJson
             return new JsonValues<T>(ContextState.Of(type));
         }
 
+        string cause = JsonSerializer.IsReflectionEnabledByDefault
+            ? ""
+            : " This program needs a context because PublishAot or PublishTrimmed is on, as the former is by default in a file-based app.";
         throw new NotSupportedException(
-            $"The JSON options of the store do not know the type {typeof(T).Name}. Nothing was applied. Add the type to a JsonSerializerContext. Then set JsonOptions in the store's options to the Options of that context."
+            $"The JSON options of the store do not know the type {typeof(T).Name}. Nothing was applied. Add the type to a JsonSerializerContext. Then set JsonOptions in the store's options to the Options of that context.{cause}"
         );
     }
 
