@@ -8,7 +8,7 @@ using NUnit.Framework;
 
 namespace Loom.Core.Tests.Shapes;
 
-#pragma warning disable CA1051, MsgPack008 // These classes are written as users write them, with their mistakes.
+#pragma warning disable CA1051, MsgPack110 // These classes are written as users write them, with their mistakes.
 
 /// <summary>Goal: the shape of a class says what MessagePack really stores and reads, so no change of it loses a value.</summary>
 [OnEachStore]
