@@ -282,7 +282,7 @@ public static partial class LoomBackup
             ArchiveFile start = target.FindBase(listing, source.Path);
             ArchiveFile end = listing.Current!.End.Date > start.Date ? listing.Current.End : start;
             throw ArchiveErrors.Refused(
-                $"Say what this restore is for, in the same way on each member. If the cluster {end.Cluster:x} is lost, add --replaces {end.Cluster:x} (LoomOptions.ReplacesCluster). For a copy, name one time (LoomOptions.RestoreAt), such as --restore-at {ArchiveErrors.Text(end.Time)} (loom backup restore: --at)."
+                $"Say what this restore is for, in the same way on each member. If the cluster {end.Cluster:x} is lost, name it (LoomOptions.ReplacesCluster) with --replaces {end.Cluster:x}. For a copy, name one time (LoomOptions.RestoreAt), such as --restore-at {ArchiveErrors.Text(end.Time)} (loom backup restore: --at)."
             );
         }
     }

@@ -67,7 +67,7 @@ public sealed record LoomRestoreReport
     {
         if (ReplacedCluster is null)
         {
-            yield return $"the new cluster is a copy: observers and clients of the cluster {Backup.ClusterId:x} refuse it. If that cluster is lost, restore into an empty directory with --replaces {Backup.ClusterId:x} (LoomOptions.ReplacesCluster)";
+            yield return $"the new cluster is a copy: observers and clients of the cluster {Backup.ClusterId:x} refuse it. If that cluster is lost, name it (LoomOptions.ReplacesCluster): restore into an empty directory with --replaces {Backup.ClusterId:x}";
         }
 
         if (
