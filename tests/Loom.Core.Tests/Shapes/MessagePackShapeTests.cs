@@ -76,6 +76,14 @@ internal sealed partial class MessagePackShapeTests
     }
 
     [Test]
+    public async Task A_rename_of_a_property_that_only_the_constructor_sets_is_refused()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await Map<OverOtherField>(store).PutAsync(1, new(100));
+        await RequireMismatchAsync<StrayKey>(store);
+    }
+
+    [Test]
     public async Task The_parts_of_a_tuple_have_a_shape()
     {
         ILoomStore store = SuiteStore.Open();
@@ -237,6 +245,13 @@ internal sealed partial class MessagePackShapeTests
             : this() => Amount = amount;
 
         public int Amount { get; }
+    }
+
+    internal sealed class OverOtherField(int amount)
+    {
+        private readonly int cents = amount * 100;
+
+        public int Amount => cents / 100;
     }
 
     [MessagePackObject(true, AllowPrivate = true)]

@@ -157,6 +157,7 @@ internal sealed class MessagePackShapes : TypeTable<Type>
 
     private static bool IsState(MemberInfo member, Type owner) =>
         member is not PropertyInfo { CanWrite: false }
+        || MessagePackMembers.IsReadBack(member, owner)
         || Array.Exists(StateField.Of(owner), field => field.Name == member.Name);
 
     private MemberShape Named(object key, string name, Type type) =>
