@@ -15,12 +15,13 @@ namespace Loom.Store.Tests;
 internal sealed class FeatureGateTests
 {
     private static readonly LoomOptions Options = new();
+    private static readonly string Next = $"{FeatureLevel.Invented}";
 
     [SetUp]
     public void InventTheLevel() => FeatureLevel.Newest = FeatureLevel.Invented;
 
     [TearDown]
-    public void ForgetTheLevel() => FeatureLevel.Newest = FeatureLevel.First;
+    public void ForgetTheLevel() => FeatureLevel.Newest = FeatureLevel.Latest;
 
     [Test]
     public async Task A_command_of_the_next_level_is_refused_until_the_level_has_risen()
@@ -97,13 +98,13 @@ internal sealed class FeatureGateTests
             Assert.That(fresh.Status.Configuration.FeatureLevel, Is.EqualTo(FeatureLevel.Invented));
         }
 
-        ForgetTheLevel();
+        FeatureLevel.Newest = FeatureLevel.First;
         await (await LoomStore.OpenAsync(At("old"))).DisposeAsync();
         InventTheLevel();
         await using (LoomStore upgraded = await LoomStore.OpenAsync(At("old")))
         {
-            SettingChange tried = await upgraded.Cluster.PreviewSettingAsync("feature-level", "2");
-            Assert.That((tried.OldValue, tried.NewValue), Is.EqualTo(("1", "2")));
+            SettingChange tried = await upgraded.Cluster.PreviewSettingAsync("feature-level", Next);
+            Assert.That((tried.OldValue, tried.NewValue), Is.EqualTo(("1", Next)));
             Assert.That(tried.Effect, Does.Contain("cannot be undone"));
             await using Stream archive = await upgraded.Maintenance.OpenBackupAsync();
             await LoomBackup.SaveAsync(archive, backup);
@@ -113,7 +114,7 @@ internal sealed class FeatureGateTests
         await using (LoomStore restored = await LoomStore.OpenAsync(At("restored")))
         {
             Assert.That(restored.Status.Configuration.FeatureLevel, Is.EqualTo(FeatureLevel.First));
-            await restored.Cluster.ChangeSettingAsync("feature-level", "2");
+            await restored.Cluster.ChangeSettingAsync("feature-level", Next);
             Assert.That(restored.Status.Configuration.FeatureLevel, Is.EqualTo(FeatureLevel.Invented));
         }
 

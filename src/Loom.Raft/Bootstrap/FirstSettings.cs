@@ -58,7 +58,12 @@ internal sealed record FirstSettings(IReadOnlyList<string> Offered, TimeSpan Rea
 
     /// <summary>Returns the settings that this member and all of these voters offer with the same value.</summary>
     public IEnumerable<string> AgreedWith(IEnumerable<PeerHello> voters) =>
-        Offered.Where(setting => voters.All(voter => voter.Settings.Contains(setting))).Select(WithLeaseDuration);
+        Offered.Where(setting => voters.All(voter => Offers(voter, setting))).Select(WithLeaseDuration);
+
+    /// <summary>A voter's offer of the newest feature level counts only if its build means the same by that level.</summary>
+    private static bool Offers(PeerHello voter, string setting) =>
+        voter.Settings.Contains(setting)
+        && (setting != $"{ClusterSettings.Level}={FeatureLevel.Newest}" || voter.Speaks.Newest >= FeatureLevel.Newest);
 
     private string WithLeaseDuration(string setting) =>
         ClusterSettings.SplitScope(setting) is (LeasesOn, var scope)

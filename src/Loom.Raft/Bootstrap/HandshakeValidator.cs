@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Bootstrap;
@@ -39,16 +40,22 @@ internal sealed class HandshakeValidator(OwnCluster cluster, ClusterMatch match,
         return (takesPart ? HelloVerdict.Accepted : HelloVerdict.Forming, "");
     }
 
-    /// <summary>
-    /// Refuses a peer whose version is too old for the cluster's feature level. The reason names the peer, so that it
-    /// means the same in the logs of both sides.
-    /// </summary>
+    /// <summary>Refuses a peer whose build cannot follow the feature level of this member's cluster, or of its own.</summary>
     public Refusal? OfVersion(PeerHello theirs)
     {
-        return cluster.IsFormed && theirs.Speaks.Newest < cluster.Current.FeatureLevel
+        if (cluster.IsFormed)
+        {
+            return theirs.LevelProblem(cluster.Current.FeatureLevel, theirs.Name) is { } problem
+                ? new Refusal(HelloVerdict.TooOld, problem)
+                : null;
+        }
+
+        // This member has yet to join. The peer supports the level of its own cluster, so the two builds define it
+        // differently.
+        return theirs.Current?.FeatureLevel is int level && level > theirs.Speaks.Newest
             ? new Refusal(
                 HelloVerdict.TooOld,
-                $"the cluster uses version {cluster.Current.FeatureLevel} of the protocol between members, and {theirs.Name} speaks {theirs.Speaks.Newest}; install the version of Loom on {theirs.Name} that the other members run"
+                $"the cluster has the feature level {level}, and {cluster.Self.Name} runs another build, Loom {NodeVersion.Text}, which defines that level differently. Install Loom {theirs.Build?.Version} there"
             )
             : null;
     }

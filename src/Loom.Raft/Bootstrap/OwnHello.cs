@@ -84,6 +84,7 @@ internal sealed class OwnHello(
         Member self = current.Find(identity.Id) ?? localState.Self;
         return new PeerHello
         {
+            Build = PeerBuild.Own,
             Channel = channel,
             TokenHash = cluster.TokenHash,
             ClusterId = cluster.Id,

@@ -226,6 +226,7 @@ internal sealed class SourceDialler(
     private PeerHello Hello() =>
         PeerHello.Untold(ChannelKind.Observer) with
         {
+            Build = PeerBuild.Own,
             TokenHash = InitialConfiguration.TokenHash(options.ClusterToken),
             ClusterId = ClusterId,
             From = self,

@@ -10,15 +10,21 @@ namespace Loom.Raft.Model;
 internal static class FeatureLevel
 {
     /// <summary>
-    /// The lowest level, and so far the only real one. A cluster forms at this level if its voters differ in the newest
-    /// level that they support.
+    /// The level of Loom 0.9. A cluster also forms at this level if its voters differ in the newest level that they
+    /// support.
     /// </summary>
     public const int First = 1;
 
+    /// <summary>The level of all formats and rules that are newer than Loom 0.9.</summary>
+    public const int Second = 2;
+
+    /// <summary>The newest real level of this build. A new cluster starts at it.</summary>
+    public const int Latest = Second;
+
     /// <summary>
-    /// A level that no release has. Tests upgrade to it, to prove that upgrades work before a real one is needed.
+    /// A level that no build has. Tests upgrade to it, to prove that the next upgrade will work.
     /// </summary>
-    public const int Invented = First + 1;
+    public const int Invented = Latest + 1;
 
     /// <summary>
     /// The environment variable that makes a process support a feature level that no release has
@@ -28,5 +34,19 @@ internal static class FeatureLevel
 
     /// <summary>The newest level that this process supports. Only tests set it.</summary>
     public static int Newest { get; set; } =
-        Environment.GetEnvironmentVariable(InventingVariable) is null ? First : Invented;
+        Environment.GetEnvironmentVariable(InventingVariable) is null ? Latest : Invented;
+
+    /// <summary>
+    /// Returns a hash of the messages and the golden logs that define a level after the first, or 0 for any other level.
+    /// </summary>
+    /// <remarks>
+    /// A level may change until it is released, so its number does not prove that two builds work together. They compare
+    /// this hash in their handshake. <c>LevelFingerprintTests</c> computes it, and fails if the value here is stale.
+    /// </remarks>
+    public static ulong FingerprintOf(int level) =>
+        level switch
+        {
+            Second => 0x79831ea81bf76e0d,
+            _ => 0,
+        };
 }

@@ -44,11 +44,7 @@ internal static class ObserverAdmission
             )
         : theirs.Channel == ChannelKind.ObserverRpc && theirs.ClusterId != 0 && theirs.ClusterId != lineage.Cluster
             ? (HelloVerdict.WrongCluster, "the observer holds the data of another cluster")
-        : theirs.Speaks.Newest < members.FeatureLevel
-            ? (
-                HelloVerdict.TooOld,
-                $"the cluster uses version {members.FeatureLevel} of the protocol, and the observer speaks {theirs.Speaks.Newest}. Install the version of Loom that the members run"
-            )
+        : theirs.LevelProblem(members.FeatureLevel, "the observer") is { } problem ? (HelloVerdict.TooOld, problem)
         : null;
 
     /// <summary>

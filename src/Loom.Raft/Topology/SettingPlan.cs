@@ -70,7 +70,7 @@ internal static class SettingPlan
             let spoken = levelOf(member.Id)
             where spoken < level && (spoken > 0 || member.Incarnation != 0)
             select spoken > 0
-                ? $"{member.Label} runs an older version of Loom, so upgrade it first"
+                ? $"{member.Label} runs an older version of Loom or another build of this one, so upgrade it first"
                 : $"{member.Label} is not connected and may be older, so start or remove it first",
         ];
         return obstacles.Length == 0

@@ -29,7 +29,7 @@ internal static class ChannelHandshake
         string reason = reader.Text();
         PeerHello self = PeerHello.Decode(ref reader);
         reader.End();
-        return new HelloResponse(verdict, reason, self with { Speaks = speaks });
+        return new HelloResponse(verdict, reason, Received(self, speaks));
     }
 
     /// <summary>Reads the caller's hello. The accepting side calls it first, and then <see cref="Respond"/>.</summary>
@@ -44,7 +44,7 @@ internal static class ChannelHandshake
         WireReader reader = new(body);
         PeerHello hello = PeerHello.Decode(ref reader);
         reader.End();
-        return hello with { Speaks = speaks };
+        return Received(hello, speaks);
     }
 
     /// <summary>Sends the accepting side's response to a hello.</summary>
@@ -57,6 +57,12 @@ internal static class ChannelHandshake
         response.Self.Encode(writer);
         SealAndSend(wire, writer, 0, FrameKind.HelloResponse, response.Self.Speaks);
     }
+
+    private static PeerHello Received(PeerHello hello, ProtocolRange claimed) =>
+        hello with
+        {
+            Speaks = PeerBuild.Usable(claimed, hello.Build),
+        };
 
     private static void SealAndSend(
         ChannelWire wire,

@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft.Model;
 
 namespace Loom.Raft.Transport;
@@ -18,9 +19,13 @@ internal sealed record PeerHello
     private const int MaxUrls = 255;
 
     /// <summary>
-    /// The protocol versions that the sender speaks. They travel in the frame's header, not in the hello itself.
+    /// The protocol versions that the sender speaks. They travel in the frame's header, not in the hello itself. In a
+    /// received hello, they leave out those that the sender's <see cref="Build"/> defines differently than this one.
     /// </summary>
     public ProtocolRange Speaks { get; init; } = ProtocolRange.Own;
+
+    /// <summary>The sender's build. It is null for Loom 0.9, and in a response to a stranger.</summary>
+    public PeerBuild? Build { get; init; }
 
     public required ChannelKind Channel { get; init; }
 
@@ -157,7 +162,7 @@ internal sealed record PeerHello
         writer.UInt64(ConfigurationHash);
         writer.UInt64(PinnedForYou);
         writer.Blob(ConfigurationCodec.Encode(new Configuration(PlacementGoal.Majority, AsListed(Initial), [])));
-        writer.Texts(Settings);
+        writer.Texts(Build is null ? Settings : [.. Settings, Build.ToItem()]);
         writer.UInt64(Origin);
         writer.Byte((byte)(Seeking ? 1 : 0));
         writer.UInt64(Starts);
@@ -187,7 +192,7 @@ internal sealed record PeerHello
                 $"a hello of version {version}, this member speaks {Version}; run the same version of Loom on all members"
             );
         }
-        return new PeerHello
+        PeerHello hello = new()
         {
             Channel = (ChannelKind)reader.Byte(),
             TokenHash = reader.UInt64(),
@@ -221,6 +226,34 @@ internal sealed record PeerHello
                 "replaced clusters"
             ),
         };
+        return hello.Settings is [.., string last] && PeerBuild.Parse(last) is { } build
+            ? hello with
+            {
+                Settings = [.. hello.Settings.SkipLast(1)],
+                Build = build,
+            }
+            : hello;
+    }
+
+    /// <summary>
+    /// Returns why the sender cannot be part of a cluster at this feature level, or null if it can. The text names both
+    /// builds, so that it means the same in the logs of both sides.
+    /// </summary>
+    /// <param name="level">The feature level of the cluster.</param>
+    /// <param name="sender">The words for the sender, such as its name.</param>
+    public string? LevelProblem(int level, string sender)
+    {
+        if (Speaks.Newest >= level)
+        {
+            return null;
+        }
+
+        string version = Build?.Version ?? "0.9";
+        string fault =
+            FeatureLevel.First + Build?.Fingerprints.Length >= level
+                ? $"another build, Loom {version}, which defines that level differently"
+                : $"Loom {version}, which supports only level {Speaks.Newest}";
+        return $"the cluster has the feature level {level}, and {sender} runs {fault}. Install Loom {NodeVersion.Text} there";
     }
 
     private static Configuration? DecodeConfiguration(ReadOnlySpan<byte> bytes)
@@ -301,7 +334,7 @@ internal enum HelloVerdict : byte
     /// <summary>The two sides were not restored from the same backup.</summary>
     OriginDiffers = 11,
 
-    /// <summary>The cluster uses a newer version of the protocol than the member speaks.</summary>
+    /// <summary>The member does not support the cluster's feature level, or its build defines that level differently.</summary>
     TooOld = 12,
 
     /// <summary>

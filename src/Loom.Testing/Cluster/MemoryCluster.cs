@@ -1,5 +1,6 @@
 using Loom.Core.Values;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Testing.Clock;
 
 namespace Loom.Testing.Cluster;
@@ -34,7 +35,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
         clock = new TestClock(start ?? DefaultStart, gate, Pass);
         Time = new ProcessTime(clock);
         Member[] members = [.. datacenters.Select(Voter)];
-        Configuration initial = new(PlacementGoal.Majority, members, []);
+        Configuration initial = new(PlacementGoal.Majority, members, []) { FeatureLevel = FeatureLevel.Newest };
         disks = [.. members.Select(member => new MemberDisk(member, initial))];
         lock (gate)
         {

@@ -1,6 +1,7 @@
 using System.Reflection;
 using Loom.Raft;
 using Loom.Raft.Consensus;
+using Loom.Raft.Model;
 using Loom.Raft.Observers;
 using Loom.Raft.Proposals;
 using Loom.Raft.Snapshots;
@@ -62,12 +63,17 @@ internal static class GoldenPeerMessages
             Line(new SnapshotOffer(1, Body) { Memory = new(5, 4, 3) }, TransferCodec.Encode, TransferCodec.DecodeOffer),
             Line(new SnapshotEnd(1, 2, 3), TransferCodec.Encode, TransferCodec.DecodeEnd),
             FrameLine(),
+            $"PeerBuild {new PeerBuild("1.2.3", [4, 5]).ToItem()}",
+            .. Enumerable.Range(FeatureLevel.Second, FeatureLevel.Latest - FeatureLevel.First).Select(FingerprintLine),
             .. Numbers<FrameKind>(),
             .. Numbers<ChannelKind>(),
             .. Numbers<HelloVerdict>(),
             .. Numbers<ProposalRefusal>(),
             .. Numbers<RefusalReason>(),
         ];
+
+    /// <summary>Returns the line with which a release freezes the fingerprint of a feature level.</summary>
+    public static string FingerprintLine(int level) => $"FeatureLevel.{level} {FeatureLevel.FingerprintOf(level):x16}";
 
     public static IEnumerable<string> Numbers<T>()
         where T : struct, Enum => Enum.GetValues<T>().Select(value => $"{typeof(T).Name}.{value} {value:D}");

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Loom.Core.Model;
-using Loom.Raft.Model;
 using Loom.Store.Commands;
 using Loom.Store.State;
 using Loom.TestSupport;
@@ -22,9 +21,9 @@ internal sealed partial class GoldenLogTests
     // The decoder stops these before any rule.
     private static readonly string[] NotInLogs = ["InvalidSort", "FeatureNotSupported", "PermissionNotGiven"];
 
-    private static string Folder => Path.Combine(TestRun.Repository, "tests", "Loom.Store.Tests", "Golden");
+    private static string Folder => GoldenFolders.Root;
 
-    private static string NewestFolder => Path.Combine(Folder, $"level-{FeatureLevel.Newest}");
+    private static IEnumerable<string> Names => GoldenFolders.InForce().Keys;
 
     private static IEnumerable<string> Files =>
         Directory
@@ -48,12 +47,23 @@ internal sealed partial class GoldenLogTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
+    public void The_latest_level_keeps_each_result_for_which_it_has_no_log_of_its_own(
+        [ValueSource(nameof(Names))] string name
+    ) =>
+        Assert.That(
+            GoldenFolders.DifferenceAtLatestLevel(GoldenFolders.InForce()[name]),
+            Is.Null,
+            "If the latest level changes this rule on purpose, write its log as tests/Loom.Store.Tests/Golden/README.md says."
+        );
+
+    [Test]
     public void The_newest_level_has_each_command_and_each_refusal()
     {
         const string Fix = "Add a script for it, as tests/Loom.Store.Tests/Golden/README.md says.";
         string[][] lines =
         [
-            .. Directory.EnumerateFiles(NewestFolder).SelectMany(File.ReadLines).Select(line => line.Split(' ')),
+            .. GoldenFolders.InForce().Values.SelectMany(File.ReadLines).Select(line => line.Split(' ')),
         ];
         string sources = Path.Combine(TestRun.Repository, "src");
         string[] refusals =
@@ -91,23 +101,39 @@ internal sealed partial class GoldenLogTests
         Assert.That(unused, Is.EqualTo([TermKind.Record]));
     }
 
-    /// <summary>With LOOM_WRITE_GOLDEN=1, this writes the missing files. It never replaces one.</summary>
+    /// <summary>
+    /// With LOOM_WRITE_GOLDEN=1, this writes the log of each script that is new, or has another result at the latest level.
+    /// It never replaces a file.
+    /// </summary>
     [Test]
     public void Each_script_has_its_file()
     {
+        bool writes = Environment.GetEnvironmentVariable("LOOM_WRITE_GOLDEN") == "1";
+        SortedDictionary<string, string> inherited = GoldenFolders.InForce();
         foreach ((string name, Action<GoldenLog> script) in GoldenScripts.All)
         {
-            string path = Path.Combine(NewestFolder, name + ".txt");
-            if (Environment.GetEnvironmentVariable("LOOM_WRITE_GOLDEN") == "1" && !File.Exists(path))
+            string path = Path.Combine(GoldenFolders.Latest, name + ".txt");
+            if (
+                writes
+                && !File.Exists(path)
+                && (
+                    !inherited.TryGetValue(name, out string? old)
+                    || GoldenFolders.DifferenceAtLatestLevel(old) is not null
+                )
+            )
             {
                 using GoldenLog log = new();
                 script(log);
-                Directory.CreateDirectory(NewestFolder);
+                Directory.CreateDirectory(GoldenFolders.Latest);
                 File.WriteAllLines(path, log.Entries.Select(entry => entry.ToString()));
             }
-
-            Assert.That(path, Does.Exist, "To write it, run this test with LOOM_WRITE_GOLDEN=1.");
         }
+
+        Assert.That(
+            GoldenScripts.All.Select(script => script.Item1).Except(GoldenFolders.InForce().Keys),
+            Is.Empty,
+            "To write them, run this test with LOOM_WRITE_GOLDEN=1."
+        );
     }
 
     [GeneratedRegex(@"(?<=LoomErrorCode\.)\w+")]
