@@ -38,7 +38,9 @@ internal sealed class RaftDirectory(string path, DirectoryLock? hold) : IDisposa
     /// <summary>
     /// Reads the identity and the whole log, and verifies every checksum. The report lists the faults.
     /// </summary>
-    public RaftDirectoryReport Examine() => DirectoryInspector.Run(PosixFileSystem.ReadOnly, Path);
+    /// <inheritdoc cref="DirectoryInspector.Run(IFileSystem, string, IStoredState)"/>
+    public RaftDirectoryReport Examine(IStoredState? stored = null) =>
+        DirectoryInspector.Run(PosixFileSystem.ReadOnly, Path, stored);
 
     /// <summary>
     /// Opens the state in this directory, so that the log can be applied to it. Damaged parts are left out, and

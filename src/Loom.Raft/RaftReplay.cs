@@ -24,8 +24,6 @@ internal sealed class RaftReplay(
     IReadOnlyList<ConfigurationAt> configurations
 ) : IDisposable
 {
-    private const long BatchBytes = 4L << 20;
-
     /// <summary>The index of the last applied entry.</summary>
     public long AppliedIndex => applier.AppliedIndex;
 
@@ -117,6 +115,15 @@ internal sealed class RaftReplay(
                 throw NoState(path, $"{leftOut}, and it has no checkpoint");
             }
 
+            if (
+                log is not null
+                && AppliedMark.Read(files, $"{path}/raft", whose.ClusterId) is { } mark
+                && mark.IsIn(log.State.BaseIndex, log.State.LastIndex, log.State.Terms.TermAt)
+            )
+            {
+                mark.Demand(applier, path);
+            }
+
             long? lost = (log as DamagedLog)
                 ?.Missing.TakeWhile(index => index > applier.AppliedIndex)
                 .Min(index => (long?)index);
@@ -142,24 +149,14 @@ internal sealed class RaftReplay(
     }
 
     /// <summary>Applies the entries up to <paramref name="index"/>.</summary>
-    /// <exception cref="RaftException">An entry is damaged, or of a newer version.</exception>
+    /// <exception cref="RaftException">An entry is damaged or of a newer version, or the replay gives another state
+    /// than the member had (rule L13).</exception>
     public void ApplyTo(long index, CancellationToken cancellationToken = default)
     {
-        while (log is not null && AppliedIndex < Math.Min(index, LastIndex))
+        if (log is not null && !applier.TryApplyTo(log, Math.Min(index, LastIndex), cancellationToken))
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            ApplyWork work = new(log.Read(AppliedIndex + 1, Math.Min(index, LastIndex), BatchBytes), []);
-            while (!applier.TryReserve(work, out _) && applier.LacksData)
-            {
-                if (work.Entries.Count == 1)
-                {
-                    BlockedIndex = AppliedIndex + 1;
-                    LastIndex = AppliedIndex;
-                    return;
-                }
-                (work, _) = work.SplitAt((work.Entries.Count + 1) / 2);
-            }
-            _ = applier.ApplyBatch(work);
+            BlockedIndex = AppliedIndex + 1;
+            LastIndex = AppliedIndex;
         }
     }
 

@@ -140,7 +140,10 @@ internal sealed class RaftRestoration(
                 0,
                 0,
                 restored.Origin
-            );
+            )
+            {
+                Level = list.FeatureLevel,
+            };
             return new RaftRestoration(path, hold, identity, restored, at);
         }
         catch (IOException e)
@@ -162,6 +165,7 @@ internal sealed class RaftRestoration(
     /// <exception cref="IOException">The files cannot be written.</exception>
     public void Complete()
     {
+        VersionFile.Write(Files, path);
         identity.Write(Files, path);
         restored.Write(Files, path, whole: true);
         completed = true;
@@ -223,7 +227,9 @@ internal sealed class RaftRestoration(
         Directory
             .EnumerateFileSystemEntries(directory)
             .Select(entry => Path.GetFileName(entry))
-            .Where(name => name is not ("lock" or RestoredFile.FileName + ".tmp") && !Spared.Contains(name));
+            .Where(name =>
+                name is not ("lock" or VersionFile.FileName or RestoredFile.FileName + ".tmp") && !Spared.Contains(name)
+            );
 
     private static string? Occupant(string path) =>
         Directory.Exists(path) ? Occupants(path).FirstOrDefault()
@@ -294,6 +300,7 @@ internal sealed class RaftRestoration(
                 Directory.Delete(directory, recursive: true);
             }
             Files.Delete($"{path}/{ProposalFile.FileName}");
+            Files.Delete($"{path}/{VersionFile.FileName}");
             Files.FlushDirectory(path);
             Files.Delete($"{path}/{MemberIdentity.FileName}");
             Files.FlushDirectory(path);

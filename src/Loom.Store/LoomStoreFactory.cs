@@ -93,6 +93,7 @@ internal static class LoomStoreFactory
             // This logger bypasses the journal, where lines of progress would push out notable events.
             using LoadMonitor load = new(progress, Log(options), cancellationToken);
             machine.FollowLoad = load.Follow;
+            machine.Stored = new StoredStore(copy.DataDirectory) { FollowLoad = load.Follow };
             node = await RaftNode.OpenAsync(raft, machine, cancellationToken).ConfigureAwait(false);
             RecordRpc.Serve(node.Rpc, machine);
 
@@ -158,6 +159,18 @@ internal static class LoomStoreFactory
 
             if (exception is RaftException error)
             {
+                // The applier's thread refuses a replay that differs. To the caller, the store cannot be opened.
+                if (
+                    error is
+                    {
+                        Code: RaftErrorCode.Failed,
+                        InnerException: RaftException { Code: RaftErrorCode.CannotOpen } refusal
+                    }
+                )
+                {
+                    error = refusal;
+                }
+
                 throw NodeErrors.Translate(error, isWrite: false, cancellationToken);
             }
 

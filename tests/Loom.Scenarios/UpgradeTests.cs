@@ -19,7 +19,7 @@ namespace Loom.Scenarios;
 public sealed class UpgradeTests
 {
     private static readonly Dictionary<string, string> Next = new() { [FeatureLevel.InventingVariable] = "1" };
-    private static readonly string[] Raise = ["config", "set", "feature-level", "2"];
+    private static readonly string[] Raise = RaiseTo(FeatureLevel.Invented);
 
     [Test]
     [Category(Tier.Full)]
@@ -36,25 +36,32 @@ public sealed class UpgradeTests
 
         await LoomAsync(cluster, first, ["status"], $"run: loom {string.Join(' ', Raise)}");
         await LoomAsync(cluster, first, ["doctor"], "level-can-rise");
-        await LoomAsync(cluster, first, [.. Raise, "--dry-run"], "'1' -> '2'");
+        await LoomAsync(
+            cluster,
+            first,
+            [.. Raise, "--dry-run"],
+            $"'{FeatureLevel.Latest}' -> '{FeatureLevel.Invented}'"
+        );
         await RequireRefusedAsync(cluster, first, $"run: loom {string.Join(' ', Raise)}");
 
         // The commands of this process are those of the old version.
         string before = Path.Combine(cluster.Root, "before.backup");
         await LoomAsync(cluster, first, ["backup", "save", before, "--force"], "hash");
         await ReplaceAsync(cluster, user, first, null);
-        await LoomAsync(cluster, cluster.Members[1], Raise, "runs an older version of Loom, so upgrade it first");
-        Assert.That((await cluster.StatusAsync(first))!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
+        await LoomAsync(cluster, cluster.Members[1], Raise, "runs an older version of Loom");
+        Assert.That((await cluster.StatusAsync(first))!.FeatureLevel, Is.EqualTo(FeatureLevel.Latest));
         await ReplaceAsync(cluster, user, first, Next);
 
         await RequireObserverFirstAsync(cluster, first);
-        await LoomAsync(cluster, first, Raise, "-> '2'");
+        await LoomAsync(cluster, first, Raise, $"-> '{FeatureLevel.Invented}'");
         await CompactAsync(cluster, cluster.Members[2]);
         await Task.WhenAll(
-            cluster.Members.Select(one => one.WaitUntilSaysAsync("feature level of the cluster is now 2"))
+            cluster.Members.Select(one =>
+                one.WaitUntilSaysAsync($"feature level of the cluster is now {FeatureLevel.Invented}")
+            )
         );
-        await LoomAsync(cluster, first, ["events"], "feature level of the cluster is now 2");
-        await LoomAsync(cluster, first, ["backup", "save", before + ".after", "--force"], "install a newer version");
+        await LoomAsync(cluster, first, ["events"], $"feature level of the cluster is now {FeatureLevel.Invented}");
+        await LoomAsync(cluster, first, ["backup", "save", before + ".after", "--force"], "which is newer");
         await RequireNoWayBackAsync(cluster, user, first);
 
         await user.StopAsync();
@@ -92,6 +99,42 @@ public sealed class UpgradeTests
         await RequireSameStateAsync(cluster, user);
     }
 
+    /// <summary>Each upgrade and each rollback follows a kill, so each build replays entries that the other has applied.</summary>
+    [Test]
+    [Explicit(TwoBuildsTests.HowToRun)]
+    [Category(TwoBuildsTests.Category)]
+    public async Task An_earlier_build_replays_the_log_of_this_one_and_changes_no_file_after_the_raise()
+    {
+        string earlier = Path.Combine(TwoBuildsTests.EarlierBuild, "loom.dll");
+        using ProcessCluster cluster = Clusters.NewThree(null);
+        cluster.Members.ToList().ForEach(member => member.Program = earlier);
+        await cluster.ServeAsync();
+        UserTraffic user = await UserTraffic.StartAsync(cluster);
+        foreach (string program in (string[])[NodeProgram.Today, earlier, NodeProgram.Today])
+        {
+            foreach (MemberProcess member in cluster.Members)
+            {
+                await user.UseAsync(cluster.Members.First(other => other != member));
+                member.Kill();
+                member.Program = program;
+                cluster.Start(member);
+                await cluster.WaitUntilServingAsync();
+            }
+        }
+
+        await user.StopAsync();
+        MemberProcess last = cluster.Members[^1];
+        await LoomAsync(cluster, last, RaiseTo(FeatureLevel.Latest), $"-> '{FeatureLevel.Latest}'");
+        await last.WaitUntilSaysAsync($"feature level of the cluster is now {FeatureLevel.Latest}");
+        last.Kill();
+        List<string> before = MemberFiles.Describe(last.DataDirectory);
+        last.Program = earlier;
+        cluster.Start(last);
+        await Wait.UntilAsync(() => !last.IsRunning && last.Tail().Contains("LOOM1019", StringComparison.Ordinal));
+        Assert.That(MemberFiles.Describe(last.DataDirectory), Is.EqualTo(before));
+        Assert.That(cluster.Outputs(), Does.Not.Contain("differs"), "a repair must not hide it");
+    }
+
     /// <summary>
     /// The next build stops an increment at the largest number, where the earlier one refuses it. If a member used its own
     /// rule while the others run, their states would differ.
@@ -116,7 +159,7 @@ public sealed class UpgradeTests
             }
         }
 
-        await LoomAsync(cluster, cluster.Members[0], Raise, "-> '2'");
+        await LoomAsync(cluster, cluster.Members[0], Raise, $"-> '{FeatureLevel.Invented}'");
         Assert.That(await OverflowAsync(cluster.Members[0]), Is.EqualTo(long.MaxValue));
 
         // This member replays entries of both levels.
@@ -140,6 +183,8 @@ public sealed class UpgradeTests
             return await client.IncrementAsync("counter", 2);
         }
     }
+
+    private static string[] RaiseTo(int level) => ["config", "set", "feature-level", $"{level}"];
 
     /// <summary>Repeats a command until it prints this text: a member may still be connecting.</summary>
     private static Task<CommandRun> LoomAsync(
@@ -203,7 +248,7 @@ public sealed class UpgradeTests
         member.Environment = null;
         cluster.Start(member);
         await Wait.UntilAsync(() => !member.IsRunning);
-        await Wait.UntilAsync(() => member.Tail().Contains("install a newer version", StringComparison.Ordinal));
+        await Wait.UntilAsync(() => member.Tail().Contains("which is newer", StringComparison.Ordinal));
 
         member.Environment = Next;
         cluster.Start(member);

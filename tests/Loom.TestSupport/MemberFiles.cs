@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace Loom.Store.Tests;
+namespace Loom.TestSupport;
 
 /// <summary>The files of a data directory.</summary>
 internal static class MemberFiles

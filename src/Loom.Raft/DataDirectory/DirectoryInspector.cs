@@ -23,23 +23,38 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
         || files.ListFiles($"{path}/raft").Count > 0;
 
     /// <summary>Inspects the directory, and returns its contents and its faults.</summary>
-    /// <exception cref="RaftException">CannotOpen: the directory has another format.</exception>
-    public static RaftDirectoryReport Run(IFileSystem files, string path)
+    /// <param name="files">The file system.</param>
+    /// <param name="path">The data directory.</param>
+    /// <param name="stored">The files of the state machine, if they are to be checked for their version too.</param>
+    /// <exception cref="RaftException">CannotOpen: another version wrote the directory, and this one cannot use
+    /// it.</exception>
+    public static RaftDirectoryReport Run(IFileSystem files, string path, IStoredState? stored = null)
     {
         DirectoryInspector inspector = new(files, path);
-        inspector.Run();
-        return inspector.report with { Faults = inspector.errors };
+        try
+        {
+            inspector.Run();
+            if (stored is not null && inspector.report is { Name: not null } found)
+            {
+                new VersionCheck(files, path, new LogIdentity(found.ClusterId, found.MemberId), stored).Run();
+            }
+        }
+        catch (RaftException e) when (e.OtherVersion is { } other)
+        {
+            // The other files of such a directory would be misread, or reported as damaged.
+            throw VersionFile.Refusal(files, path, other);
+        }
+
+        return inspector.report with
+        {
+            Faults = inspector.errors,
+        };
     }
 
     private void Run()
     {
         MemberIdentity? identity = null;
         Guard(() => identity = ReadIdentity());
-        if (errors is [{ Code: RaftErrorCode.CannotOpen } otherFormat])
-        {
-            // Another version wrote the directory. Its other files would be misread, or reported as damaged.
-            throw otherFormat;
-        }
         Guard(() => ForgottenMark.RequireNone(files, path));
         if (identity is { IsFormed: false })
         {
@@ -187,7 +202,7 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
         {
             read();
         }
-        catch (RaftException e)
+        catch (RaftException e) when (e.OtherVersion is null)
         {
             errors.Add(e);
         }

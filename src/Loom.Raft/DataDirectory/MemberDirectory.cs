@@ -13,6 +13,7 @@ namespace Loom.Raft.DataDirectory;
 /// <code>
 /// DIRECTORY/lock            the file that is locked
 /// DIRECTORY/cluster         who this member is (MemberIdentity)
+/// DIRECTORY/version         the version of Loom that last opened it (VersionFile)
 /// DIRECTORY/proposal        the initial configuration it has agreed to, until it is formed (ProposalFile)
 /// DIRECTORY/restored        the backup from which it was restored, if any (RestoredFile)
 /// DIRECTORY/starts          how often it was started, and by which processes (StartCounter)
@@ -71,7 +72,8 @@ internal sealed class MemberDirectory : IDisposable
     public RestoredFile? Restored { get; private set; }
 
     /// <summary>
-    /// How often this directory was started, including this start. Counting starts when the cluster is formed.
+    /// How often this directory was started, including this start once <see cref="RecordStart"/> has counted it.
+    /// Counting starts when the cluster is formed.
     /// </summary>
     public StartCount Starts { get; private set; } = StartCount.None;
 
@@ -134,6 +136,48 @@ internal sealed class MemberDirectory : IDisposable
         }
     }
 
+    /// <inheritdoc cref="VersionCheck"/>
+    /// <exception cref="RaftException">CannotOpen: this build must not use the directory.</exception>
+    public void CheckVersion(IStoredState stored) =>
+        new VersionCheck(files, path, new LogIdentity(Identity.ClusterId, Identity.Id), stored).Run();
+
+    /// <summary>
+    /// Durably counts this start of a formed member, and records its version. Call it after all that may refuse the
+    /// directory for its version (rule L13), and before the first handshake (rule E1).
+    /// </summary>
+    public void RecordStart()
+    {
+        Starts = StartCounter.Raise(files, path, Identity, Process);
+        VersionFile.Write(files, path);
+    }
+
+    /// <summary>
+    /// Durably records that the cluster has committed a feature level, so that older versions of Loom refuse this
+    /// directory at its first file.
+    /// </summary>
+    public void RecordLevel(int level)
+    {
+        if (level <= Identity.Level)
+        {
+            return;
+        }
+
+        MemberIdentity raised = Identity with { Level = level };
+        try
+        {
+            raised.Write(files, path);
+            Identity = raised;
+        }
+        catch (NoSpaceException)
+        {
+            // The log has the level too, and the next start tries again.
+        }
+    }
+
+    /// <summary>Returns the writer of the hashes that the next start verifies.</summary>
+    /// <param name="buildId">Identifies the code that applies the entries.</param>
+    public AppliedFile OpenMarks(ulong buildId) => new(files, LogPath, Identity.ClusterId, buildId);
+
     /// <summary>Opens the log of a member whose cluster is formed.</summary>
     /// <returns>
     /// The log, or null if it is damaged. Then either <see cref="Repair"/> or <see cref="Damage"/> is set.
@@ -143,7 +187,17 @@ internal sealed class MemberDirectory : IDisposable
         LogIdentity whose = new(Identity.ClusterId, Identity.Id);
         try
         {
-            return LogDirectory.Open(files, LogPath, whose, Draw());
+            AppliedMark? applied = AppliedMark.Read(files, LogPath, whose.ClusterId);
+            RecoveredLog found = LogDirectory.Open(files, LogPath, whose, Draw());
+
+            // An applied entry is committed. So the replay goes at least that far before the member serves (rule L13).
+            return applied is { } mark && mark.IsIn(found.Log.BaseIndex, found.Log.LastIndex, found.Log.TermAt)
+                ? found with
+                {
+                    Applied = mark,
+                    CommitHint = Math.Max(found.CommitHint, mark.Index),
+                }
+                : found;
         }
         catch (Exception e) when (e is CorruptionException or UnreadableException)
         {
@@ -341,11 +395,12 @@ internal sealed class MemberDirectory : IDisposable
         );
         try
         {
+            formed = formed with { Level = first.FeatureLevel };
             formed.Write(files, path);
             Identity = formed;
             Proposal = null;
             Restored = null;
-            Starts = StartCounter.Raise(files, path, formed, Process);
+            RecordStart();
             return log;
         }
         catch
@@ -377,7 +432,7 @@ internal sealed class MemberDirectory : IDisposable
             Identity = identity;
             if (identity.IsFormed)
             {
-                Starts = StartCounter.Raise(files, path, identity, Process);
+                _ = StartCounter.Read(files, path, identity);
             }
             else
             {

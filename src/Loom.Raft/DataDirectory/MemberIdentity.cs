@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.DataDirectory;
@@ -6,15 +7,15 @@ namespace Loom.Raft.DataDirectory;
 /// The file DIRECTORY/cluster, which says which member of which cluster this directory is (rule E1). It is written
 /// before the member first responds to a peer, and again when its cluster is formed.
 /// <code>
-/// u32 magic "LMID" | u16 version = 3 | u16 length of all after the checksum | u32 CRC-32C of all but itself
+/// u32 magic "LMID" | u16 version = feature level + 2 | u16 length of all after the checksum | u32 CRC-32C of all but itself
 /// u64 member id | u64 incarnation | u64 cluster id | u64 hash of the initial configuration
 /// str name | str token | u64 origin
 /// (str is a u16 length and UTF-8; all integers are little-endian)
 /// </code>
 /// </summary>
 /// <remarks>
-/// The version of this file is that of the whole directory. A start reads it first, and refuses another version before
-/// it writes anything.
+/// The version of this file is that of the whole directory, and rises with the cluster's feature level. Every version of
+/// Loom reads this file first, so even Loom 0.9 refuses a directory of a later level before it writes anything.
 /// </remarks>
 /// <param name="Id">The member's id, which is never zero.</param>
 /// <param name="Incarnation">A random number that was drawn when the directory was created. The configuration records
@@ -38,12 +39,10 @@ internal sealed record MemberIdentity(
 {
     public const string FileName = "cluster";
 
-    // "LMID"
-    private static readonly SmallFileFormat Format = new(
-        0x44494D4C,
-        version: 3,
-        "This directory cannot prove which member it was, so it must not vote: move it away and let the member join again with an empty one."
-    );
+    private const int VersionAboveLevel = 2;
+
+    /// <summary>The highest feature level whose formats the directory may hold.</summary>
+    public int Level { get; init; } = FeatureLevel.First;
 
     /// <summary>
     /// True once the initial configuration is agreed and the log is created. Before that, the member neither votes nor
@@ -68,14 +67,27 @@ internal sealed record MemberIdentity(
     public static MemberIdentity? Read(IFileSystem files, string directory)
     {
         string path = $"{directory}/{FileName}";
-        return SmallFile.Read(files, path, SmallFileFormat.HeadBytes + ushort.MaxValue + 1) is { } bytes
-            ? Format.Open(path, bytes, (ref reader) => Decode(ref reader, SmallFileFormat.ExtraOf(bytes)))
-            : null;
+        if (SmallFile.Read(files, path, SmallFileFormat.HeadBytes + ushort.MaxValue + 1) is not { } bytes)
+        {
+            return null;
+        }
+
+        int level = FormatOf(FeatureLevel.First).IsIntact(bytes)
+            ? Math.Max(FeatureLevel.First, SmallFileFormat.VersionOf(bytes) - VersionAboveLevel)
+            : FeatureLevel.First;
+        if (level > FeatureLevel.Newest)
+        {
+            throw OtherVersion.OfLevel(path, level);
+        }
+
+        MemberIdentity identity = FormatOf(level)
+            .Open(path, bytes, (ref reader) => Decode(ref reader, SmallFileFormat.ExtraOf(bytes)));
+        return identity with { Level = level };
     }
 
     /// <summary>Returns the error for a directory that holds a member's files, but no identity.</summary>
     public static CorruptionException Missing(string directory) =>
-        Format.Damage($"{directory}/{FileName}", 0, "it is missing");
+        FormatOf(FeatureLevel.First).Damage($"{directory}/{FileName}", 0, "it is missing");
 
     /// <summary>
     /// Writes this identity to the file DIRECTORY/cluster, atomically and durably. A crash leaves either the old file
@@ -99,6 +111,14 @@ internal sealed record MemberIdentity(
         }
     }
 
+    // "LMID"
+    private static SmallFileFormat FormatOf(int level) =>
+        new(
+            0x44494D4C,
+            (ushort)(level + VersionAboveLevel),
+            "This directory cannot prove which member it was, so it must not vote: move it away and let the member join again with an empty one."
+        );
+
     private byte[] Encode()
     {
         WireWriter writer = new();
@@ -109,7 +129,7 @@ internal sealed record MemberIdentity(
         writer.ShortText(Name);
         writer.ShortText(Token);
         writer.UInt64(Origin);
-        return Format.Seal(writer.Written, extra: writer.Length);
+        return FormatOf(Level).Seal(writer.Written, extra: writer.Length);
     }
 
     private static MemberIdentity Decode(ref WireReader reader, int length)

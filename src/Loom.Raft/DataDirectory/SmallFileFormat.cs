@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Loom.Platform;
+using Loom.Raft.Model;
 
 namespace Loom.Raft.DataDirectory;
 
@@ -15,6 +16,8 @@ namespace Loom.Raft.DataDirectory;
 internal sealed class SmallFileFormat(uint magic, ushort version, string remedy = "")
 {
     public const int HeadBytes = 12;
+
+    public static int VersionOf(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
 
     public static int ExtraOf(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadUInt16LittleEndian(bytes[6..]);
 
@@ -51,12 +54,10 @@ internal sealed class SmallFileFormat(uint magic, ushort version, string remedy 
         {
             throw Damage(path, 0, "its checksum does not match, or it is another kind of file");
         }
-        ushort found = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
+        int found = VersionOf(bytes);
         if (found != version)
         {
-            throw RaftException.CannotOpen(
-                $"{path} has format {found} and this version of Loom reads only {version}, so nothing was changed: start the version that wrote it."
-            );
+            throw OtherVersion.OfFormat(path, found, version);
         }
         try
         {
@@ -64,6 +65,10 @@ internal sealed class SmallFileFormat(uint magic, ushort version, string remedy 
             T value = decode(ref reader);
             reader.End();
             return value;
+        }
+        catch (InvalidDataException e) when (e.InnerException is RaftException otherVersion)
+        {
+            throw otherVersion;
         }
         catch (Exception e) when (e is WireException or InvalidDataException)
         {

@@ -1,4 +1,5 @@
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Log;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;
@@ -54,6 +55,9 @@ internal sealed class ApplierThread
     /// null on an observer.
     /// </summary>
     public ObserverFeed? Feed { get; set; }
+
+    /// <summary>Gets the hash after each batch, for the next replay. It is null on an observer, which has no log.</summary>
+    public AppliedFile? Marks { get; init; }
 
     /// <inheritdoc cref="Applier.Lineage"/>
     public Model.Lineage Lineage => applier.Lineage;
@@ -229,6 +233,10 @@ internal sealed class ApplierThread
         long began = context.Now();
         AppliedBatch applied = applier.ApplyBatch(part) with { EndsWork = endsWork };
         long took = context.Now() - began;
+        if (!applier.IsUnverified)
+        {
+            Marks?.Record(applied.LastIndex, applied.LastTerm, applied.ApplyHash);
+        }
         Feed?.Applied(part.Entries, applied.ApplyHash);
         context.Runner.Bring(new BatchApplied(applied));
         context.Metrics.Applied(took);
@@ -281,7 +289,7 @@ internal sealed class ApplierThread
                 return false;
             }
             // Checkpoints let the log and the record files shrink, so they are what frees space.
-            checkpoints.TakeIfDue(context.Now());
+            checkpoints.TakeIfDue(context.Now(), needsSpace: !applier.LacksData);
         } while (!(isReplaced = TryDropForSnapshot()) && !applier.TryReserve(next, out obstacle));
         context.Runner.Bring(new ApplyPaused(null));
         return !isReplaced;
@@ -326,6 +334,7 @@ internal sealed class ApplierThread
             }
         }
         SnapshotInstalled installed = applier.Switch(state);
+        Marks?.Resume();
         checkpoints.Replace(installed.Opened.CheckpointIndex);
         Feed?.Tail.Restart(installed.Opened.Index);
         context.Runner.Bring(installed);

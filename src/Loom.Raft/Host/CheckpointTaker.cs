@@ -36,7 +36,12 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
     /// Starts a checkpoint if one is due, and throws if the running one has timed out. The applier's thread calls it
     /// between two work items.
     /// </summary>
-    public void TakeIfDue(long at)
+    /// <param name="at">The current time, in ns.</param>
+    /// <param name="needsSpace">
+    /// True if applying waits for disk space. Only then may a replay take a checkpoint before it is verified, because it
+    /// could not get that far otherwise (rules S6 and L13).
+    /// </param>
+    public void TakeIfDue(long at, bool needsSpace = false)
     {
         lock (gate)
         {
@@ -50,6 +55,10 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
                 }
                 return;
             }
+        }
+        if (applier.IsUnverified && !needsSpace)
+        {
+            return;
         }
         bool isWanted = pace.MayBegin(at) && (applier.WantsCheckpoint || context.WantsCheckpoints);
         if ((isWanted || pace.IsDue(at) || pace.IsDueAtRest(at - appliedAt)) && context.MayCheckpoint())
@@ -65,7 +74,7 @@ internal sealed class CheckpointTaker(HostContext context, Applier applier, long
     /// <returns>False if the checkpoint did not finish in time. The previous one then stays in force.</returns>
     public bool TakeLast(long until)
     {
-        if (failed || !context.MayCheckpoint())
+        if (failed || applier.IsUnverified || !context.MayCheckpoint())
         {
             return true;
         }

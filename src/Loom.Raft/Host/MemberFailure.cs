@@ -16,7 +16,7 @@ internal static class MemberFailure
         {
             log.LogWarning(RaftEvents.MemberLeaves, "This member leaves its cluster: {Reason}", failure.Message);
         }
-        else if (failure is RaftException { Code: RaftErrorCode.Stopped })
+        else if (failure is RaftException { Code: RaftErrorCode.Stopped or RaftErrorCode.CannotOpen })
         {
             // The member has decided to stop, and the message says why. A stack trace would look like a bug in Loom.
             log.LogCritical(

@@ -44,15 +44,13 @@ internal sealed class MemberStart : IDisposable
         this.machine = machine;
         this.events = events;
         HostSettings settings = context.Settings;
-        directory = MemberDirectory.Open(settings.Files, settings.Options, settings.Seed, settings.AcquireDirectory);
+        directory = NamingTheVersion(() =>
+            MemberDirectory.Open(settings.Files, settings.Options, settings.Seed, settings.AcquireDirectory)
+        );
         check = new FormationCheck(context);
         try
         {
-            if (directory.Damage is null && directory.Identity.IsFormed)
-            {
-                found = directory.OpenLog();
-            }
-            LogSummary? summary = found?.Summary ?? SummaryOf(directory.Repair?.Log);
+            LogSummary? summary = directory.Damage is null ? NamingTheVersion(OpenDirectory) : null;
             RecoveredCommit = Math.Max(summary?.CommitHint ?? 0, found?.Log.BaseIndex ?? 0);
             peers = new MemberPeers(context, directory, summary, events);
             Board = new StatusBoard(directory.Identity.Id, peers.Configuration);
@@ -187,6 +185,43 @@ internal sealed class MemberStart : IDisposable
         }
         check.Dispose();
         directory.Dispose();
+    }
+
+    /// <summary>
+    /// Opens the log, if there is one. Each check that may refuse the directory for its version comes before the first
+    /// change of a file (rule L13).
+    /// </summary>
+    private LogSummary? OpenDirectory()
+    {
+        if (machine.Stored is { } stored)
+        {
+            directory.CheckVersion(stored);
+        }
+        if (!directory.Identity.IsFormed)
+        {
+            return null;
+        }
+
+        found = directory.OpenLog();
+        LogSummary? summary = found?.Summary ?? SummaryOf(directory.Repair?.Log);
+        if (directory.Damage is null)
+        {
+            directory.RecordStart();
+        }
+        return summary;
+    }
+
+    /// <summary>Runs a step that reads the directory. If that meets another version's files, the error names that version.</summary>
+    private T NamingTheVersion<T>(Func<T> step)
+    {
+        try
+        {
+            return step();
+        }
+        catch (RaftException e) when (e.OtherVersion is { } other)
+        {
+            throw VersionFile.Refusal(context.Settings.Files, context.Options.DataDirectory.TrimEnd('/'), other);
+        }
     }
 
     private RunningReplica Open(RecoveredLog from)

@@ -116,6 +116,7 @@ internal sealed class MembershipTasks(
 
     private void NoteLevel(int committed)
     {
+        directory.RecordLevel(committed);
         if (committed > level)
         {
             level = committed;

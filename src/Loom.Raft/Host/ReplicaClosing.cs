@@ -40,6 +40,10 @@ internal sealed class ReplicaClosing(
                 written ? "state machine" : "log writer"
             );
         }
+        if (applierEnded)
+        {
+            running.Marks.Dispose();
+        }
         free = free && CloseMachine();
         if (written)
         {

@@ -285,6 +285,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
             index,
             replica.VersionConflict ?? ""
         );
+        running.Marks.Withdraw();
         running.Machine.Condemn();
     }
 

@@ -47,6 +47,7 @@ internal sealed class ReplicaOpening(
             OpenedState opened = OpenState(apply, from.Log);
             isOpen = true;
             CheckState(opened, from.Log);
+            from.Applied?.Demand(apply, directory.Path);
             return Build(from, apply, opened);
         }
         catch
@@ -109,15 +110,17 @@ internal sealed class ReplicaOpening(
         SnapshotExchange snapshots = new(context, identity, peers, machine, board, load);
         RaftCore core = NewCore(from, opened);
         LogWriterThread writer = new(context, from.Log);
+        AppliedFile marks = directory.OpenMarks(machine.Stored?.BuildId ?? 0);
         return new RunningReplica
         {
             Replica = NewReplica(core, from.Log, opened),
             History = new EntryHistory(identity.Id, core, from.Log),
             Log = from.Log,
+            Marks = marks,
             Machine = machine,
             Writer = writer,
             Renewal = new LogRenewal(context, from.Log, writer),
-            Applier = new ApplierThread(context, apply, opened.CheckpointIndex, snapshots.Settled),
+            Applier = new ApplierThread(context, apply, opened.CheckpointIndex, snapshots.Settled) { Marks = marks },
             Snapshots = snapshots,
             Load = load,
             Directory = directory,

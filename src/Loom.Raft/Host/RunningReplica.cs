@@ -16,6 +16,8 @@ internal sealed record RunningReplica
 
     public required DurableLog Log { get; init; }
 
+    public required AppliedFile Marks { get; init; }
+
     public required IReplicatedStateMachine Machine { get; init; }
 
     public required LogWriterThread Writer { get; init; }

@@ -93,6 +93,10 @@ internal static class LogDirectory
         try
         {
             LogScan scan = LogScan.Read(files, directory, identity, synced.Position, options.IndexStrideBytes);
+
+            // A log of a later feature level must be refused before recovery changes a file (rule L13).
+            _ = scan.Content.State.DecodeConfigurations();
+            _ = StreamState.Decode(scan.UnprovenConfigurations);
             LogRecovery recovery = new(files, directory, scan);
             recovery.Flush();
             LogReplay content = scan.Content;

@@ -46,6 +46,14 @@ internal sealed class LogScan
     /// </summary>
     public IReadOnlyList<UnprovenRecord> Unproven => unproven;
 
+    /// <summary>The configurations among the entries of <see cref="Unproven"/>.</summary>
+    public IEnumerable<StoredConfiguration> UnprovenConfigurations =>
+        from record in unproven
+        where record.Kind == RecordKind.Entry
+        let entry = LogRecordCodec.ReadEntry(record.Payload)
+        where entry.Kind == EntryKind.Configuration
+        select new StoredConfiguration(entry.Index, entry.Body.Span);
+
     /// <summary>Scans the log in a directory.</summary>
     /// <exception cref="CorruptionException">A flushed record is damaged, or a segment is missing.</exception>
     /// <exception cref="RaftException">CannotOpen: the files are another member's, or of a newer format.</exception>

@@ -26,6 +26,9 @@ internal sealed record RecoveredLog(
     long LastClusterTime
 )
 {
+    /// <summary>The last entry of this log that an earlier process has applied, or null if that is not known.</summary>
+    public AppliedMark? Applied { get; init; }
+
     public LogSummary Summary => new(Configurations, CommitHint, Log.LastIndex);
 }
 

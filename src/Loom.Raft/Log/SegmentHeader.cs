@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using Loom.Platform;
+using Loom.Raft.Model;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
@@ -113,9 +114,7 @@ internal readonly record struct SegmentHeader(
         ushort format = BinaryPrimitives.ReadUInt16LittleEndian(block[4..]);
         if (format != Format)
         {
-            throw RaftException.CannotOpen(
-                $"{path} has format {format}; this version of Loom knows {Format}. Start the version of Loom that wrote it."
-            );
+            throw OtherVersion.OfFormat(path, format, Format);
         }
 
         WireReader reader = new(block[8..]);

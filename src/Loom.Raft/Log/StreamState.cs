@@ -152,7 +152,8 @@ internal sealed class StreamState
         catch (InvalidDataException e)
         {
             // The bytes have passed their checksum, so this is not damage, and the directory must be kept.
-            throw RaftException.CannotOpen($"This member cannot use its log: {e.Message}. No data was changed.", e);
+            throw e.InnerException as RaftException
+                ?? RaftException.CannotOpen($"This member cannot use its log: {e.Message}. No data was changed.", e);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Loom.Platform;
+using Loom.Raft.Model;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
@@ -195,9 +196,7 @@ internal sealed class SyncedEnd : IDisposable
         ushort format = BinaryPrimitives.ReadUInt16LittleEndian(slot.AsSpan(4));
         if (format != Format)
         {
-            throw RaftException.CannotOpen(
-                $"{path} has format {format}; this version of Loom knows {Format}. Start the version of Loom that wrote it."
-            );
+            throw OtherVersion.OfFormat(path, format, Format);
         }
 
         WireReader reader = new(slot.AsSpan(8));

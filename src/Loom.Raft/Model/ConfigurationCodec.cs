@@ -48,7 +48,7 @@ internal static class ConfigurationCodec
 
     /// <summary>Reads a configuration that <see cref="Encode"/> has written.</summary>
     /// <exception cref="InvalidDataException">The bytes are damaged, or of a version that this build does not
-    /// know.</exception>
+    /// know. In that case its inner exception is a <see cref="RaftException"/> that says so.</exception>
     public static Configuration Decode(ReadOnlySpan<byte> bytes)
     {
         try
@@ -73,18 +73,13 @@ internal static class ConfigurationCodec
         byte version = reader.Byte();
         if (version != Version)
         {
-            throw new InvalidDataException(
-                $"configuration format {version} is not known to this version of Loom (it knows {Version}): start the version that wrote it"
-            );
+            throw Unreadable(OtherVersion.OfFormat("The configuration of the cluster", version, Version));
         }
 
         int level = reader.Byte();
         if (level > FeatureLevel.Newest)
         {
-            throw new InvalidDataException(
-                $"the cluster has the feature level {level}, and this version of Loom speaks {FeatureLevel.Newest}: install a newer version",
-                new NewerLevelException()
-            );
+            throw Unreadable(OtherVersion.OfLevel("The cluster", level));
         }
 
         PlacementGoal goal = (PlacementGoal)reader.Byte();
@@ -114,6 +109,9 @@ internal static class ConfigurationCodec
             Removed = removed,
         };
     }
+
+    private static InvalidDataException Unreadable(RaftException otherVersion) =>
+        new(otherVersion.Message.TrimEnd('.'), otherVersion);
 
     private static void WriteMembers(WireWriter writer, IReadOnlyList<Member> members)
     {

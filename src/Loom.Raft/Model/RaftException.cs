@@ -46,6 +46,9 @@ public class RaftException : Exception
     /// </summary>
     internal string Cause { get; init; }
 
+    /// <summary>What was found, if the cause is data of another version of Loom. Otherwise it is null.</summary>
+    internal Model.OtherVersion? OtherVersion { get; init; }
+
     internal static RaftException CannotOpen(string message, Exception? inner = null) =>
         new(RaftErrorCode.CannotOpen, message, inner: inner);
 

@@ -52,9 +52,7 @@ internal static class AppliedSection
 
         if (bytes[0] != Version)
         {
-            throw RaftException.CannotOpen(
-                $"the sessions beside the state are of format {bytes[0]}, this version of Loom knows {Version}: start the version that wrote them, or a newer one"
-            );
+            throw OtherVersion.OfFormat("The table of sessions beside the state", bytes[0], Version);
         }
 
         long clusterTime = BinaryPrimitives.ReadInt64LittleEndian(bytes[17..]);

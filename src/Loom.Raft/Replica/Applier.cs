@@ -66,6 +66,8 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     private int gathered;
     private HeaviestEntry heaviest;
     private volatile Lineage lineage = Lineage.Empty;
+    private StateMark expected;
+    private string mismatch = "";
 
     /// <summary>
     /// The terms and the restores that have produced this state, which identify its history. Any thread may read it,
@@ -104,6 +106,22 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     /// replicas. It is null in production.
     /// </summary>
     public Action<long, UInt128>? Observer { get; set; }
+
+    /// <summary>
+    /// True while the applier replays entries, and has not reached the hash that <see cref="Expect"/> has named. Such a
+    /// state may be wrong, so it must not replace a checkpoint or leave this member (rule L13).
+    /// </summary>
+    public bool IsUnverified => AppliedIndex < expected.Index;
+
+    /// <summary>
+    /// Names the hash that an earlier process had at an index. If this applier has another one there,
+    /// <see cref="ApplyBatch"/> throws CannotOpen with the message <paramref name="otherwise"/> (rule L13).
+    /// </summary>
+    public void Expect(StateMark mark, string otherwise)
+    {
+        expected = mark;
+        mismatch = otherwise;
+    }
 
     /// <summary>
     /// Opens the state machine at its newest checkpoint, and restores the sessions of that checkpoint. Call it once,
@@ -158,9 +176,10 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     public bool LacksData => machine.LacksData;
 
     /// <summary>
-    /// Returns a snapshot of the current state, or null if nothing was applied yet. Call it between two batches.
+    /// Returns a snapshot of the current state, or null if nothing was applied yet or the state is not verified yet.
+    /// Call it between two batches.
     /// </summary>
-    public IStateSnapshot? Capture() => AppliedIndex == 0 ? null : machine.CaptureSnapshot(Position());
+    public IStateSnapshot? Capture() => AppliedIndex == 0 || IsUnverified ? null : machine.CaptureSnapshot(Position());
 
     /// <summary>True if a checkpoint would free disk space.</summary>
     public bool WantsCheckpoint => machine.WantsCheckpoint;
@@ -289,7 +308,10 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
                 throw new RaftException(
                     RaftErrorCode.Failed,
                     $"entry {entry.Index} is of kind {(byte)entry.Kind}, which this version does not know: it was written by a newer one"
-                );
+                )
+                {
+                    OtherVersion = new($"Entry {entry.Index} of the log is of a kind that this version does not know"),
+                };
         }
 
         EnvelopeHeader header = Verified(entry);
@@ -430,6 +452,11 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         foreach (ref readonly Decided decision in decisions)
         {
             ApplyHash = NextHash(index, decision);
+        }
+
+        if (index == expected.Index && ApplyHash != expected.Hash)
+        {
+            throw RaftException.CannotOpen(mismatch);
         }
 
         AppliedIndex = index;

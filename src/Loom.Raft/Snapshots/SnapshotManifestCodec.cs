@@ -90,7 +90,7 @@ internal static class SnapshotManifestCodec
         catch (InvalidDataException e)
         {
             throw new RaftException(
-                IsOfOtherVersion(bytes) || e.InnerException is NewerLevelException
+                IsOfOtherVersion(bytes) || e.InnerException is RaftException { OtherVersion: not null }
                     ? RaftErrorCode.CannotOpen
                     : RaftErrorCode.Corruption,
                 $"The snapshot cannot be read: {e.Message}.",

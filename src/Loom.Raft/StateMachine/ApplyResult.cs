@@ -10,7 +10,8 @@ public struct ApplyResult
 
     /// <summary>
     /// A 128-bit hash of the entry's changes and its outcome. It must be the same on every replica, because replicas
-    /// compare it to find a wrong state.
+    /// compare it to find a wrong state. It must also be the same after a restart: a member that replays its log and
+    /// gets another hash stops.
     /// </summary>
     public UInt128 Hash { get; set; }
 

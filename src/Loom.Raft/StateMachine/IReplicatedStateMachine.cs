@@ -34,6 +34,9 @@ public interface IReplicatedStateMachine
     /// </summary>
     long FindCheckpoint() => 0;
 
+    /// <summary>Gives read-only access to the stored state before <see cref="Open"/>, or is null if there is none.</summary>
+    internal IStoredState? Stored => null;
+
     /// <summary>
     /// Applies a batch of committed entries, and fills one <see cref="ApplyResult"/> for each. All their changes must
     /// be visible to readers when it returns.

@@ -122,6 +122,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// <summary>Wraps the rebuild of <see cref="Open"/>, to report its progress or to cancel it.</summary>
     public Func<IRecordRebuild, IRecordRebuild> FollowLoad { get; set; } = static rebuild => rebuild;
 
+    /// <inheritdoc cref="IReplicatedStateMachine.Stored"/>
+    public IStoredState? Stored { get; set; }
+
     /// <summary>The watches on this member.</summary>
     public WatchHub Watches { get; }
 
@@ -438,11 +441,11 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         {
             StateHeader header = applied.Header;
             Audit?.Reach(at.Index);
-            return Records.BeginCheckpoint(Stored, completed);
+            return Records.BeginCheckpoint(ToStore, completed);
 
             // This runs on the checkpoint's thread, before its file is written. The audit feed must be flushed first,
             // because no replay will bring these entries again.
-            StoredState Stored()
+            StoredState ToStore()
             {
                 Audit?.Flush();
                 return new StoredState(at, header.Encode());

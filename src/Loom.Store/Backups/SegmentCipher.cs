@@ -93,9 +93,7 @@ internal sealed class SegmentCipher : IDisposable
 
         if (BinaryPrimitives.ReadUInt16LittleEndian(head[4..]) is not Format and var format)
         {
-            throw RaftException.CannotOpen(
-                $"The backup is encrypted in format {format}; this version of Loom knows {Format}. Use the version of Loom that made it, or a newer one."
-            );
+            throw Raft.Model.OtherVersion.OfFormat("The encryption of the backup", format, Format);
         }
 
         return head[PreambleBytes] == SchemeHeaderBytes

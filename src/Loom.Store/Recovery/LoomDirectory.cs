@@ -16,13 +16,13 @@ internal static class LoomDirectory
     /// in the report, and not thrown.
     /// </summary>
     /// <exception cref="LoomException">CannotOpen: a member is running in the directory, or it is no data directory, or
-    /// it has another format.</exception>
+    /// another version wrote it and this one cannot use it.</exception>
     public static LoomDirectoryReport Verify(string path)
     {
         try
         {
             using RaftDirectory directory = RaftDirectory.OpenForReading(path);
-            RaftDirectoryReport raft = directory.Examine();
+            RaftDirectoryReport raft = directory.Examine(new StoredStore(directory.Path));
             List<CheckpointReport> checkpoints = new CheckpointInspector(
                 Path.Combine(directory.Path, "records"),
                 raft.ClusterId,

@@ -32,7 +32,7 @@ internal static class LoomRecovery
         try
         {
             using RaftDirectory directory = RaftDirectory.OpenForReading(path);
-            RaftDirectoryReport raft = directory.Examine();
+            RaftDirectoryReport raft = directory.Examine(new StoredStore(directory.Path));
             LoomSurvivor found = new()
             {
                 Path = Path.GetFullPath(directory.Path),

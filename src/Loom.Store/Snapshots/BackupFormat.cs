@@ -101,9 +101,7 @@ internal static class BackupFormat
         ushort format = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
         if (format != Format)
         {
-            throw RaftException.CannotOpen(
-                $"The backup has format {format} and this version of Loom reads only {Format}: use the version that made it."
-            );
+            throw Raft.Model.OtherVersion.OfFormat("The backup", format, Format);
         }
     }
 

@@ -86,9 +86,7 @@ internal sealed class StateChunkCodec
         // Check the format before the checksum, because another format may have another checksum.
         if (BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]) is not Format and var format)
         {
-            throw RaftException.CannotOpen(
-                $"A chunk of a state has format {format}; this version of Loom knows {Format}. Nothing was changed. Let members of one version exchange states, or upgrade this one."
-            );
+            throw Raft.Model.OtherVersion.OfFormat("A chunk of a state", format, Format);
         }
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Checksum(bytes, chunk.Cursor.Span))

@@ -113,7 +113,7 @@ internal sealed record MachineState(
         byte format = reader.Byte();
         if (format is not (Format or FormatWithImport))
         {
-            throw StateErrors.OtherFormat(Part, format, $"{Format} and {FormatWithImport}");
+            throw Raft.Model.OtherVersion.OfFormat(Part, format, FormatWithImport);
         }
 
         long revision = reader.Int64();

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Model;
 
 namespace Loom.Store.State;
 
@@ -28,7 +29,7 @@ internal static class StateErrors
     {
         if (format != known)
         {
-            throw OtherFormat(part, format, $"{known}");
+            throw OtherVersion.OfFormat(part, format, known);
         }
     }
 
@@ -37,12 +38,6 @@ internal static class StateErrors
             $"{part} is damaged ({what}). The checkpoint or snapshot that holds it cannot be used."
         );
 
-    public static RaftException OtherFormat(string part, byte format, string known) =>
-        OtherVersion($"{part} has format {format}; this version of Loom knows {known}");
-
     public static RaftException Unknown(string what) =>
-        OtherVersion($"{what}, which this version of Loom does not know");
-
-    private static RaftException OtherVersion(string why) =>
-        RaftException.CannotOpen($"{why}. Start the version of Loom that wrote it.");
+        new OtherVersion($"{what}, which this version of Loom does not know").ToError();
 }

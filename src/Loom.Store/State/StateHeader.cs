@@ -50,9 +50,7 @@ internal sealed record StateHeader(long LiveKeys, ContentSums Content, MachineSt
         ushort format = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
         if (format != Format)
         {
-            throw RaftException.CannotOpen(
-                $"The header of a state has format {format}; this version of Loom knows {Format}. Nothing was changed. Let members of one version exchange states, or upgrade this one."
-            );
+            throw Raft.Model.OtherVersion.OfFormat("The header of a state", format, Format);
         }
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Crc32C.OfHeader(bytes))

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Loom.Platform;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Raft.Snapshots;
 using Loom.Store.Mvcc;
 
@@ -101,9 +102,7 @@ internal sealed record CheckpointFile
         int version = BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]);
         if (version != Version)
         {
-            throw RaftException.CannotOpen(
-                $"{path} is of format {version}, this version of Loom knows {Version}. Start the version that wrote it."
-            );
+            throw OtherVersion.OfFormat(path, version, Version);
         }
 
         try

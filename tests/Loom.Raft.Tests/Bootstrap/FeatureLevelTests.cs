@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft.Model;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Topology;
@@ -33,7 +34,7 @@ public sealed class FeatureLevelTests
     }
 
     [TearDown]
-    public void ForgetTheLevel() => FeatureLevel.Newest = FeatureLevel.First;
+    public void ForgetTheLevel() => FeatureLevel.Newest = FeatureLevel.Latest;
 
     [Test]
     public void The_level_does_not_rise_by_itself() =>
@@ -63,7 +64,7 @@ public sealed class FeatureLevelTests
         ForgetTheLevel();
         RaftException refusal = Assert.Throws<RaftException>(() => SnapshotManifestCodec.DecodeStored(manifest))!;
         Assert.That(refusal.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
-        Assert.That(refusal.Message, Does.Contain("install a newer version"));
+        Assert.That(refusal.Message, Does.Contain($"feature level {FeatureLevel.Invented}, which is newer"));
     }
 
     [Test]
@@ -87,7 +88,12 @@ public sealed class FeatureLevelTests
         west.Adopt(1, Raise().Wanted!);
         HelloResponse response = Greet(south, Old);
         Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.TooOld));
-        Assert.That(response.Reason, Does.Contain($"uses version {FeatureLevel.Newest}").And.Contain("south speaks 1"));
+        Assert.That(
+            response.Reason,
+            Does.Contain($"feature level {FeatureLevel.Newest}")
+                .And.Contain("south runs Loom 0.9, which supports only level 1")
+                .And.Contain($"Install Loom {NodeVersion.Text}")
+        );
         Assert.That(response.Self.Current, Is.Null);
     }
 
@@ -111,20 +117,31 @@ public sealed class FeatureLevelTests
         ForgetTheLevel();
         Assert.That(
             () => ConfigurationCodec.Decode(raised),
-            Throws.InstanceOf<InvalidDataException>().With.Message.Contains("install a newer version")
+            Throws
+                .InstanceOf<InvalidDataException>()
+                .With.Message.Contains($"feature level {FeatureLevel.Invented}, which is newer")
         );
     }
 
     [TestCase(1, 1, 1)]
     [TestCase(1, 2, 2)]
-    [TestCase(2, 99, 2)]
+    [TestCase(2, 99, FeatureLevel.Invented)]
     [TestCase(5, 9, 0)]
     public void Two_members_speak_the_smaller_of_their_newest_versions(int least, int newest, int common) =>
         Assert.That(ProtocolRange.Own.With(new ProtocolRange(least, newest)), Is.EqualTo(common));
 
     private PlannedChange Raise() =>
-        SettingPlan.Apply(west.Formed!, ClusterSettings.Level, "2").ProveLevel(west.Formed!, west.Formation.LevelOf);
+        SettingPlan
+            .Apply(west.Formed!, ClusterSettings.Level, $"{FeatureLevel.Invented}")
+            .ProveLevel(west.Formed!, west.Formation.LevelOf);
 
     private HelloResponse Greet(FormingMember member, ProtocolRange speaks) =>
-        west.Formation.Validate(member.Formation.Hello(west.Id, ChannelKind.Control) with { Speaks = speaks }, out _);
+        west.Formation.Validate(
+            member.Formation.Hello(west.Id, ChannelKind.Control) with
+            {
+                Speaks = speaks,
+                Build = speaks == Old ? null : PeerBuild.Own,
+            },
+            out _
+        );
 }

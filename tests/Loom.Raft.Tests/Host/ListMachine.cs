@@ -13,6 +13,9 @@ internal sealed class ListMachine(ListDisk? disk = null) : IReplicatedStateMachi
 
     public Action? OnApply { get; set; }
 
+    /// <summary>The number of the first payload that this machine applies by another rule, counted from 1.</summary>
+    public int OtherRuleFrom { get; init; } = int.MaxValue;
+
     /// <summary>While the state is opened.</summary>
     public Action? OnOpen { get; set; }
 
@@ -68,7 +71,7 @@ internal sealed class ListMachine(ListDisk? disk = null) : IReplicatedStateMachi
                 results[i] = new ApplyResult
                 {
                     Outcome = new Outcome(0, 0, payloads.Count, 0),
-                    Hash = hash,
+                    Hash = payloads.Count >= OtherRuleFrom ? ~hash : hash,
                     Result = entries[i].WantsResult ? payloads.Count : null,
                     Keys = 7,
                 };

@@ -17,6 +17,9 @@ internal sealed class RaftNodeKind : MemberKind<RaftNode>
     /// <summary>Whether machines take checkpoints, on disks that outlive them. Otherwise the log is replayed.</summary>
     public bool HasDisks { get; set; }
 
+    /// <inheritdoc cref="ListMachine.OtherRuleFrom"/>
+    public int OtherRuleFrom { get; set; } = int.MaxValue;
+
     /// <summary>Changes the options of a member before it starts.</summary>
     public Action<RaftNodeOptions> Change { get; set; } = static _ => { };
 
@@ -72,7 +75,7 @@ internal sealed class RaftNodeKind : MemberKind<RaftNode>
         RaftNodeOptions options = OptionsOf(layout, name);
         Change(options);
         change?.Invoke(options);
-        ListMachine machine = new(HasDisks ? Disk(name) : null);
+        ListMachine machine = new(HasDisks ? Disk(name) : null) { OtherRuleFrom = OtherRuleFrom };
         HostSettings settings = RaftNode.SettingsFor(options, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
         RaftNode node = await RaftNode.OpenAsync(
             settings with

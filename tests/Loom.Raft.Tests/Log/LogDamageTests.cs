@@ -169,7 +169,7 @@ internal sealed class LogDamageTests
             LogDirectory.Open(disk, Directory, Identity, 4, Small)
         )!;
         Assert.That(refused.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
-        Assert.That(refused.Message, Does.Contain("install a newer version"));
+        Assert.That(refused.Message, Does.Contain("which is newer"));
     }
 
     [Test]

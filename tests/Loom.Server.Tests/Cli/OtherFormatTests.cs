@@ -24,11 +24,9 @@ internal sealed class OtherFormatTests
         await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = Data }))
         {
             await store.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
+            await using Stream backup = await store.Maintenance.OpenBackupAsync();
+            await LoomBackup.SaveAsync(backup, Backup);
         }
-
-        await using TestNode node = await TestNode.StartAsync();
-        await node.Store.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
-        Assert.That((await CommandRun.OfAsync("backup", "save", Backup, "--endpoints", node.Endpoint)).Code, Is.Zero);
     }
 
     [TearDown]
@@ -36,16 +34,19 @@ internal sealed class OtherFormatTests
 
     /// <summary>A member with peers would put a damaged directory aside.</summary>
     [Test]
-    public async Task A_directory_is_refused_and_stays_as_it_is([Values(2, 4)] byte format)
+    public async Task A_directory_is_refused_and_stays_as_it_is(
+        [Values("cluster", "starts", "raft/synced", "raft/*.log", "raft/applied", "records/checkpoint-*")] string files,
+        [Values("older", "newer")] string age
+    )
     {
-        string identity = Path.Combine(Data, "cluster");
-        byte[] bytes = File.ReadAllBytes(identity);
-        bytes[4] = format;
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Crc32C.OfHeader(bytes));
-        File.WriteAllBytes(identity, bytes);
-        string[] before = Files();
-        string refusal =
-            $"{identity} has format {format} and this version of Loom reads only 3, so nothing was changed: start the version that wrote it";
+        foreach (string path in Directory.EnumerateFiles(Data, files))
+        {
+            ChangeFormat(path, age == "older" ? (byte)0 : (byte)99);
+        }
+
+        File.WriteAllText(Path.Combine(Data, "version"), "7.7.7\n");
+        List<string> before = MemberFiles.Describe(Data);
+        string refusal = age == "older" ? "older than Loom 0.9 wrote it" : "Loom 7.7.7 wrote it. Use that version";
 
         string members = $"default=http://127.0.0.1:{FreePorts.Take()},b=http://127.0.0.1:{FreePorts.Take()}";
         using WatchedProcess serve = NodeProgram.Serve(
@@ -57,10 +58,14 @@ internal sealed class OtherFormatTests
         {
             CommandRun run = await CommandRun.OfAsync(verb, Data);
             Assert.That(run.Code, Is.Not.Zero, verb);
-            Assert.That(run.Output + run.Error, Does.Contain(refusal).And.Not.Contain("damaged"), verb);
+            Assert.That(
+                run.Output + run.Error,
+                Does.Contain($"which is {age}").And.Contain(refusal).And.Not.Contain("damaged"),
+                verb
+            );
         }
 
-        Assert.That(Files(), Is.EqualTo(before));
+        Assert.That(MemberFiles.Describe(Data), Is.EqualTo(before));
     }
 
     [Test]
@@ -84,11 +89,34 @@ internal sealed class OtherFormatTests
             Assert.That(run.Code, Is.Not.Zero);
             Assert.That(
                 run.Error,
-                Does.Contain($"has format {format}").And.Contain("only 3").And.Not.Contain("damaged")
+                Does.Contain($"has format {format}").And.Contain("than format 3").And.Not.Contain("damaged")
             );
         }
 
         Assert.That(Files(), Is.EqualTo(before));
+    }
+
+    /// <summary>Each file has its format at byte 4, and its checksum where its class draws it.</summary>
+    private static void ChangeFormat(string path, byte format)
+    {
+        byte[] bytes = File.ReadAllBytes(path);
+        bytes[4] = format;
+        if (path.EndsWith(".log", StringComparison.Ordinal))
+        {
+            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(52), Crc32C.Continue(0, bytes.AsSpan(0, 52)));
+        }
+        else if (Path.GetFileName(path) == "synced")
+        {
+            ReadOnlySpan<byte> outline = bytes.AsSpan(52, BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(6)));
+            uint checksum = Crc32C.Continue(Crc32C.Continue(0, bytes.AsSpan(0, 48)), outline);
+            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(48), checksum);
+        }
+        else
+        {
+            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Crc32C.OfHeader(bytes));
+        }
+
+        File.WriteAllBytes(path, bytes);
     }
 
     private string[] Files() =>

@@ -117,7 +117,7 @@ internal sealed class BackupFormatTests
         BinaryPrimitives.WriteUInt32LittleEndian(archive.AsSpan(12), Crc32C.Continue(0, archive.AsSpan(0, 12)));
         RaftException exception = (await RequestErrorAsync(Sealed(archive)))!;
         Assert.That(exception.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
-        Assert.That(exception.Message, Does.Contain("has format 4").And.Contain("reads only 3"));
+        Assert.That(exception.Message, Does.Contain("has format 4").And.Contain("newer than format 3"));
     }
 
     [Test]

@@ -141,11 +141,17 @@ internal sealed class SnapshotTests
         {
             Assert.That(
                 Assert.Throws<RaftException>(() => Install(target, newerHeader, chunks)),
-                ErrorCode.Is(RaftErrorCode.CannotOpen).And.Message.Contains("format 2").And.Message.Contains("knows 1")
+                ErrorCode
+                    .Is(RaftErrorCode.CannotOpen)
+                    .And.Message.Contains("format 2")
+                    .And.Message.Contains("newer than format 1")
             );
             Assert.That(
                 Assert.Throws<RaftException>(() => Install(target, header, [chunks[0] with { Bytes = newerChunk }])),
-                ErrorCode.Is(RaftErrorCode.CannotOpen).And.Message.Contains("format 2").And.Message.Contains("knows 1")
+                ErrorCode
+                    .Is(RaftErrorCode.CannotOpen)
+                    .And.Message.Contains("format 2")
+                    .And.Message.Contains("newer than format 1")
             );
         });
     }

@@ -14,7 +14,7 @@ internal static class VerifyCommand
     {
         Command command = new(
             "verify",
-            "Check every checksum of a data directory, and whether a member would start from it; exit code 1 if it is damaged"
+            "Check every checksum of a data directory, and whether a member would start from it; exit code 1 if it is damaged, or needs another version of Loom"
         );
         Argument<string> path = command.Argument<string>(
             "directory",
