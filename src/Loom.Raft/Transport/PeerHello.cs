@@ -229,7 +229,7 @@ internal sealed record PeerHello
         return hello.Settings is [.., string last] && PeerBuild.Parse(last) is { } build
             ? hello with
             {
-                Settings = [.. hello.Settings.SkipLast(1)],
+                Settings = hello.Settings.SkipLast(1).ToArray(),
                 Build = build,
             }
             : hello;

@@ -64,9 +64,8 @@ public sealed class StartCounterTests
             () => StartCounter.Raise(disk, "m", Identity, 1),
             ErrorCode
                 .IsThrown(RaftErrorCode.CannotOpen)
-                .And.Message.Match("m/starts .*format 1 .*only 2")
-                .And.Message.Contains("nothing was changed")
-                .And.Message.Contains("the version that wrote it")
+                .And.Message.Match("m/starts .*format 1 .*older than format 2")
+                .And.Message.Contains("Use that build")
         );
     }
 
