@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -55,6 +56,29 @@ internal sealed class GoldenFileTests
         Assert.That(LinesOf(release, "peer-messages.txt").Except(GoldenPeerMessages.Lines()), Is.Empty, Advice);
 
     [TestCaseSource(nameof(Releases))]
+    public void Calls_between_members_keep_their_bytes(string release) =>
+        AssertNone(LinesOf(release, "peer-calls.txt").Except(GoldenPeerCalls.Lines()));
+
+    [TestCaseSource(nameof(Releases))]
+    public void Each_stored_field_of_a_job_keeps_its_bytes(string release) =>
+        AssertNone(LinesOf(release, "job-bytes.txt").Except(GoldenJobBytes.Lines()));
+
+    [TestCaseSource(nameof(Releases))]
+    public async Task The_same_jobs_are_stored_with_the_same_values(string release)
+    {
+        await using LoomTestStore test = new(start: GoldenJobs.Start);
+        await new GoldenJobs(test).MakeAsync();
+        AssertNone((await GoldenJobFields.ReadAsync(test)).DifferencesFrom(LinesOf(release, "job-fields.txt")));
+    }
+
+    [TestCaseSource(nameof(Releases))]
+    public async Task The_jobs_of_a_release_look_and_run_the_same(string release)
+    {
+        GoldenFacts seen = await GoldenJobRun.ObserveAsync(LinesOf(release, "job-pairs.txt"));
+        AssertNone(seen.DifferencesFrom(LinesOf(release, "job-runs.txt")));
+    }
+
+    [TestCaseSource(nameof(Releases))]
     public async Task A_client_of_a_release_gets_the_responses_that_it_knows(string release)
     {
         Assert.That(LinesOf(release, "client-schema.txt").Except(GoldenClientMessages.Schema()), Is.Empty, Advice);
@@ -71,6 +95,7 @@ internal sealed class GoldenFileTests
 
         Assert.That(await WriteAsync(release), Is.Zero);
         await The_application_goes_on_from_the_files_of_a_release(release, "data");
+        await The_jobs_of_a_release_look_and_run_the_same(release);
         Assert.That(await WriteAsync(release), Is.EqualTo(1));
     }
 
@@ -92,7 +117,35 @@ internal sealed class GoldenFileTests
             Path.Combine(folder, "client-calls.txt"),
             await GoldenClientMessages.ReplayAsync(GoldenClientMessages.Requests())
         );
+        await File.WriteAllLinesAsync(Path.Combine(folder, "peer-calls.txt"), GoldenPeerCalls.Lines());
+        await WriteJobsAsync(folder);
         return 0;
+    }
+
+    private static async Task WriteJobsAsync(string folder)
+    {
+        await using LoomTestStore test = new(start: GoldenJobs.Start);
+        await new GoldenJobs(test).MakeAsync();
+        string[] pairs = await GoldenPairs.SaveAsync(test);
+        await File.WriteAllLinesAsync(Path.Combine(folder, "job-bytes.txt"), GoldenJobBytes.Lines());
+        await File.WriteAllLinesAsync(Path.Combine(folder, "job-pairs.txt"), pairs);
+        await File.WriteAllLinesAsync(
+            Path.Combine(folder, "job-fields.txt"),
+            (await GoldenJobFields.ReadAsync(test)).Lines
+        );
+        await File.WriteAllLinesAsync(
+            Path.Combine(folder, "job-runs.txt"),
+            (await GoldenJobRun.ObserveAsync(pairs)).Lines
+        );
+    }
+
+    // NUnit would show only the first ten items of a collection.
+    private static void AssertNone(IEnumerable<string> differences)
+    {
+        if (string.Join('\n', differences) is { Length: > 0 } text)
+        {
+            Assert.Fail($"{Advice}\n{text}");
+        }
     }
 
     private static string[] LinesOf(string release, string file) =>
