@@ -24,17 +24,20 @@ jobs:
       image: debian:12
       options: --privileged --init
     steps:
-      - name: Install what the checkout and .NET need
-        run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git libc6-dev libicu72 python3
+      - name: Install what the checkout, .NET and Node.js need
+        run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git libatomic1 libc6-dev libicu72 python3
       - uses: actions/checkout@v4
         with:
-          # The version comes from tags.
+          # The version comes from tags, and .ci/lock compares with the commits of the releases.
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
-      - name: Install micromamba, with which the tests get DuckDB, Kubernetes, Helm and an S3 server
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
+      - name: Install micromamba, with which .ci/run gets its linters, DuckDB, Kubernetes, Helm and an S3 server
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

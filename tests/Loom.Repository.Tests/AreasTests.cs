@@ -36,7 +36,7 @@ internal sealed partial class AreasTests
     public void The_areas_have_exactly_the_stages_that_exist()
     {
         // .ci/run adds these itself.
-        string[] common = ["install", "programs", "build", "quick-tests", "slow-tests"];
+        string[] common = ["lock", "install", "programs", "build", "lint", "quick-tests", "slow-tests"];
         IEnumerable<string> existing = Stage().Matches(Read(".ci/run")).Select(stage => stage.Groups["name"].Value);
 
         Assert.That(Listed("stages").Union(common), Is.EquivalentTo(existing));
