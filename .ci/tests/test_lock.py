@@ -48,6 +48,15 @@ class LockTests(ScratchCase):
         self.commit()
         self.assert_fails(LOCK, f"{FILE} differs")
 
+    def test_a_file_that_joins_a_release_is_locked_by_its_first_commit(self):
+        later = FILE.replace("peer-messages", "job-runs")
+        self.write(later, "run\n")
+        self.commit()
+        self.assert_passes(LOCK)
+        self.write(later, "other\n")
+        self.commit()
+        self.assert_fails(LOCK, f"{later} differs")
+
     def test_a_deleted_or_moved_golden_file_fails(self):
         (self.root / FILE).unlink()
         self.git("mv", LOG, f"{LOG}.old")
