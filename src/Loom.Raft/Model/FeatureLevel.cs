@@ -46,7 +46,7 @@ internal static class FeatureLevel
     public static ulong FingerprintOf(int level) =>
         level switch
         {
-            Second => 0x79831ea81bf76e0d,
+            Second => 0x959e853213bd3758,
             _ => 0,
         };
 }

@@ -30,6 +30,7 @@ internal sealed class LevelFingerprintTests
         string logs = Path.Combine(tests, "Loom.Store.Tests", "Golden", $"level-{FeatureLevel.Latest}");
         IEnumerable<string> definition = GoldenPeerMessages
             .Lines()
+            .Concat(GoldenPeerCalls.Lines())
             .Where(line => !line.StartsWith(prefix, StringComparison.Ordinal))
             .Concat(Directory.Exists(logs) ? Directory.EnumerateFiles(logs).SelectMany(File.ReadLines) : [])
             .Order(StringComparer.Ordinal);

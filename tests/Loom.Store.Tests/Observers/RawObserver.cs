@@ -24,6 +24,7 @@ internal sealed class RawObserver : IDisposable
         {
             TokenHash = InitialConfiguration.TokenHash(new LoomOptions().ClusterToken),
             From = new MemberId(7),
+            Build = PeerBuild.Own,
         };
         HelloResponse response = ChannelHandshake.SendHello(wire, hello, Minute, static () => 0);
         Connection = new BulkConnection(wire, source.Id, Minute);
