@@ -91,6 +91,7 @@ internal sealed class RightsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_caller_that_is_not_known_gets_nothing()
     {
         await using LoomClient anonymous = server.Connect();

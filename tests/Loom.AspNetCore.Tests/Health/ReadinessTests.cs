@@ -13,6 +13,7 @@ namespace Loom.AspNetCore.Tests.Health;
 internal sealed class ReadinessTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task No_probe_is_ready_while_the_host_awaits_its_configuration()
     {
         await using WebMember member = await StartReadyAsync();

@@ -128,6 +128,7 @@ internal sealed class MapLoomTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_endpoint_takes_tls_from_the_settings_of_kestrel()
     {
         using CertificateFolder files = new();

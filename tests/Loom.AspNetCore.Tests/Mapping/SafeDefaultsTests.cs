@@ -16,6 +16,7 @@ namespace Loom.AspNetCore.Tests.Mapping;
 internal sealed class SafeDefaultsTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_peer_port_beyond_loopback_needs_checked_certificates_or_a_trusted_network([Values] bool trusts)
     {
         using CertificateFolder files = new();

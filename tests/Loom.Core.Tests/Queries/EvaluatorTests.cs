@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Loom.Core.Model;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Queries;
@@ -109,6 +110,7 @@ internal sealed class EvaluatorTests
 
     /// <summary>A search that ignores case relies on this when it uses an index on the plain text.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_letter_whose_other_case_is_ASCII_sorts_as_that()
     {
         foreach (string letter in Enumerable.Range(1, 0xD7FF).Select(char.ConvertFromUtf32))

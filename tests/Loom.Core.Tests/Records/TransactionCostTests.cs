@@ -1,3 +1,4 @@
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Records;
@@ -9,6 +10,7 @@ namespace Loom.Core.Tests.Records;
 internal sealed class TransactionCostTests : HotKeyFixture
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_look_up_does_not_pay_for_all_earlier_puts([Values] bool shareOneValue)
     {
         People people = await People.FillAsync(Store);

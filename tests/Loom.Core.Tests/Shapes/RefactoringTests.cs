@@ -11,6 +11,7 @@ internal sealed class RefactoringTests
 {
     [TestCaseSource(typeof(Refactorings), nameof(Refactorings.All))]
     [Needs(Need.Memory)]
+    [Category(Tier.Slow)]
     public async Task A_refactoring_keeps_each_value_or_is_refused_with_advice_that_works(Refactoring change)
     {
         await using SuiteStore test = new();

@@ -183,6 +183,7 @@ internal sealed class TwoReleasesTests
 
     [Test]
     [Needs(Need.Memory)]
+    [Category(Tier.Slow)]
     public async Task The_newest_class_puts_any_number_of_records_without_reading_them()
     {
         await using SuiteStore test = new();

@@ -38,6 +38,7 @@ internal sealed class PublicValueTests
 
     /// <summary>The step of a job may return one.</summary>
     [TestCaseSource(nameof(Types))]
+    [Category(Tier.Slow)]
     public void Is_not_refused_by_the_default_serializer(Type type)
     {
         object value = new Samples().Of(type)!;

@@ -104,6 +104,7 @@ public sealed class AtMostOnceTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_unknown_outcome_waits_for_a_person_even_past_the_deadline(
         [Values] Form form,
         [Values("death", "deployment", "timeout")] string cause,
@@ -264,6 +265,7 @@ public sealed class AtMostOnceTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_handler_that_finishes_just_after_its_deadline_is_done()
     {
         await using StepQueue queue = new();

@@ -13,6 +13,7 @@ public sealed class ChildTests
 {
     [TestCase(500)]
     [TestCase(10_000, Category = Tier.Full)]
+    [Category(Tier.Slow)]
     public async Task Many_children_work_of_which_some_may_fail(int count)
     {
         await using StepQueue queue = new();
@@ -76,6 +77,7 @@ public sealed class ChildTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task One_retry_wakes_all_that_belongs_to_the_job([Values(Id, Id + "/:b")] string retried)
     {
         await using StepQueue queue = new();

@@ -12,6 +12,7 @@ namespace Loom.Jobs.Tests.Steps;
 public sealed class CleanUpTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_refund_is_retried_through_a_cancel_and_a_deadline(
         [Values(JobState.Cancelled, JobState.Dead)] JobState end
     )

@@ -1,4 +1,5 @@
 using Loom.TestNodes;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
@@ -11,6 +12,7 @@ namespace Loom.Jobs.Tests.Steps;
 public sealed class FanOutTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Queued_children_do_not_begin_after_a_failure_and_do_after_a_retry()
     {
         await using StepQueue queue = new();
@@ -85,6 +87,7 @@ public sealed class FanOutTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_parent_stops_the_children_that_are_queued_for_its_own_worker()
     {
         await using StepQueue queue = new();

@@ -1,4 +1,5 @@
 using Loom.TestNodes;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static System.TimeSpan;
 using static Loom.Jobs.Tests.Steps.StepQueue;
@@ -136,6 +137,7 @@ public sealed class HandlerTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_item_that_comes_during_the_last_call_is_handled_by_the_next_run(
         [Values("step", "child", "step with a time limit", "step with a withdrawal")] string last,
         [Values] bool continues
@@ -288,6 +290,7 @@ public sealed class HandlerTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Few_large_signals_fill_a_mailbox()
     {
         await using StepQueue queue = new();

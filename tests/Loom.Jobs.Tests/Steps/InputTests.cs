@@ -81,6 +81,7 @@ public sealed class InputTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_talk_of_100_turns_stores_each_turn_once()
     {
         await using StepQueue queue = new(async job =>

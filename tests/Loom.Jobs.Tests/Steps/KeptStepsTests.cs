@@ -136,6 +136,7 @@ public sealed class KeptStepsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_step_that_cannot_run_again_for_its_undo_is_skipped()
     {
         await using StepQueue queue = new();
@@ -195,6 +196,7 @@ public sealed class KeptStepsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_skip_is_only_for_the_undo_that_the_error_names()
     {
         await using StepQueue queue = new(async job =>
@@ -217,6 +219,7 @@ public sealed class KeptStepsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_undo_that_this_version_lacks_fails_and_can_be_skipped([Values] bool isInChild)
     {
         await using StepQueue queue = new();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using NUnit.Framework;
 
@@ -71,6 +72,7 @@ internal sealed class PatternSampleTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_digest_has_each_comment_of_its_day_once()
     {
         await using SuiteStore test = new();

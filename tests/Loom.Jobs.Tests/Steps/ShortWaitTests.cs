@@ -9,6 +9,7 @@ namespace Loom.Jobs.Tests.Steps;
 public sealed class ShortWaitTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_job_stays_through_short_delays_unless_a_limit_counts_its_claim([Values] bool isLimited)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("loom-test-");

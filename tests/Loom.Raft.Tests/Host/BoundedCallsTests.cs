@@ -49,6 +49,7 @@ public sealed class BoundedCallsTests
     /// of the member, because each of them may run the loop.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Transfers_that_nobody_answers_are_bounded()
     {
         await using InProcessCluster<RaftNode> cluster = RaftNodeKind.NewCluster("solo");

@@ -173,6 +173,7 @@ public sealed class LeaderHealthTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_leader_whose_slow_disk_is_needed_for_the_quorum_stays()
     {
         ReplicaCluster cluster = new(3);

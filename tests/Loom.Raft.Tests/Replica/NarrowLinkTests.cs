@@ -1,6 +1,7 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Replica;
@@ -145,6 +146,7 @@ public sealed class NarrowLinkTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_burst_with_small_writes_behind_it_moves_no_leader([Values(1500, 6000)] int travelTime)
     {
         long arrival = cluster.Now + (travelTime * Millisecond);

@@ -82,6 +82,7 @@ public sealed class TransferTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Any_failure_in_serving_a_peer_ends_only_that_connection()
     {
         await using InProcessCluster<TransferMember> cluster = await TransferKind.StartInAsync(["a", "b"]);

@@ -126,6 +126,7 @@ public sealed class AutopilotTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_new_datacenter_keeps_the_vote_when_an_operator_removes_the_lost_one()
     {
         run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, Usual + " ~north"));
@@ -141,6 +142,7 @@ public sealed class AutopilotTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void The_votes_of_two_removed_members_go_to_two_datacenters()
     {
         run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, Usual + " ~west ~north"));

@@ -110,6 +110,7 @@ internal sealed class ClientCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_table_is_aligned()
     {
         await RunAsync("put", "long-key", "1");
@@ -223,6 +224,7 @@ internal sealed class ClientCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_node_that_is_not_there_is_exit_code_6()
     {
         string nobody = $"127.0.0.1:{FreePorts.Take()}";
@@ -281,6 +283,7 @@ internal sealed class ClientCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Status_shows_the_map_and_what_may_be_lost()
     {
         await RunAsync("put", "a", "1");

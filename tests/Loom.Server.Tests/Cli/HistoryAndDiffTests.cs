@@ -10,6 +10,7 @@ namespace Loom.Server.Tests.Cli;
 internal sealed class HistoryAndDiffTests : WithNode
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task History_goes_across_deletes_and_back_to_the_compaction()
     {
         await PutAsync("a", "1");

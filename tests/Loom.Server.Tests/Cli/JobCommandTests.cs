@@ -7,6 +7,7 @@ namespace Loom.Server.Tests.Cli;
 
 /// <summary><c>loom jobs</c> against a node whose store an application uses.</summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class JobCommandTests
 {
     private TestNode node = null!;
@@ -18,7 +19,6 @@ internal sealed class JobCommandTests
     public async Task StopAsync() => await node.DisposeAsync();
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task An_operator_finds_a_dead_job_reads_its_error_and_retries_it()
     {
         JobQueue mail = new(node.Store, "mail");
@@ -96,7 +96,6 @@ internal sealed class JobCommandTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task A_queue_is_counted_paused_limited_and_purged()
     {
         // More than one entry of a purge holds, and delayed ones among them.
@@ -129,7 +128,6 @@ internal sealed class JobCommandTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task A_filter_chooses_the_same_jobs_for_a_list_a_cancel_and_a_retry()
     {
         JobQueue mail = new(node.Store, "mail");
@@ -256,7 +254,6 @@ internal sealed class JobCommandTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task A_timeline_shows_steps_a_child_a_signal_and_an_undo_that_has_failed()
     {
         JobQueue shop = new(node.Store, "shop");
@@ -352,7 +349,6 @@ internal sealed class JobCommandTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task An_unreadable_signal_is_dropped_as_the_error_of_its_job_says()
     {
         JobQueue shop = new(node.Store, "shop");
@@ -373,7 +369,6 @@ internal sealed class JobCommandTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task A_parked_job_says_so_and_is_ended_by_force_without_a_worker()
     {
         JobQueue shop = new(node.Store, "shop");

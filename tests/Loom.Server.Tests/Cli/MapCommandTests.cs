@@ -10,6 +10,7 @@ namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: support can read and correct records, and no command is wrong in silence.</summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class MapCommandTests : WithMaps
 {
     [Test]
@@ -77,7 +78,6 @@ internal sealed class MapCommandTests : WithMaps
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task Maps_are_found_behind_many_other_keys_and_inside_each_other()
     {
         await new JobQueue(Node.Store, "mail").EnqueueAsync("", new() { Id = "a/r/b", Kind = "Send" });
@@ -257,7 +257,6 @@ internal sealed class MapCommandTests : WithMaps
     [TestCase("null")]
     [TestCase("\"zoe@y\"")]
     [TestCase("base64:!")]
-    [Category(Tier.Slow)]
     public async Task A_broken_value_is_refused(string value)
     {
         await AddCustomersAsync();

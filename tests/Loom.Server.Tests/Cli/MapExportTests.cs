@@ -8,6 +8,7 @@ namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: an export of one revision comes back exactly, and an import loses nothing.</summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class MapExportTests : WithMaps
 {
     private string file = null!;
@@ -64,7 +65,6 @@ internal sealed class MapExportTests : WithMaps
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task An_export_shows_one_revision_while_the_application_writes()
     {
         LoomMap<int, int> map = new(Node.Store, "m");
@@ -108,7 +108,6 @@ internal sealed class MapExportTests : WithMaps
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task An_import_that_has_stopped_continues()
     {
         string[] lines = [.. Enumerable.Range(0, 250).Select(i => Line(i, "1"))];

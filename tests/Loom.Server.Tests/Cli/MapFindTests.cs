@@ -14,6 +14,7 @@ namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: <c>loom map find</c> gives the answers of the application, by its indexes, and says what it cannot know.</summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class MapFindTests : WithMaps
 {
     private static readonly DateTime Noon = new(2026, 1, 31, 12, 0, 0, DateTimeKind.Utc);

@@ -10,6 +10,7 @@ namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: the shape of a map reaches people, tests and other maps, and is never dropped by accident.</summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class MapShapeTests : WithMaps
 {
     private string file = null!;

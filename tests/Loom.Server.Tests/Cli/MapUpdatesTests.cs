@@ -1,11 +1,13 @@
 using System.Text.Json;
 using Loom.AspNetCore.Records;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: an operator sees how far a named update has come and why it has stopped, and a revert does not start it again.</summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class MapUpdatesTests : WithMaps
 {
     [Test]

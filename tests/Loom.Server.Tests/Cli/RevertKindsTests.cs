@@ -8,6 +8,7 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: the undo of a delete leaves nothing out, and a delete without an undo says so first.</summary>
+[Category(Tier.Slow)]
 internal sealed class RevertKindsTests : WithReverts
 {
     [Test]
@@ -87,7 +88,6 @@ internal sealed class RevertKindsTests : WithReverts
 
     // The child's end has its place in the journal only from the revision of its key, which the revert cannot keep.
     [Test]
-    [Category(Tier.Slow)]
     public async Task A_workflow_that_comes_back_replays_its_results_in_their_first_order()
     {
         JobQueue queue = Node.Store.Jobs("flows");

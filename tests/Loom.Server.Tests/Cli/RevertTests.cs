@@ -6,6 +6,7 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: one command undoes a mistake, keeps indexes right, and harms nothing that it does not name.</summary>
+[Category(Tier.Slow)]
 internal sealed class RevertTests : WithReverts
 {
     [Test]
@@ -56,7 +57,6 @@ internal sealed class RevertTests : WithReverts
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task A_user_with_rights_to_only_some_records_reverts_those()
     {
         LoomMap<string, Customer> map = new(Node.Store, "users");
@@ -176,7 +176,6 @@ internal sealed class RevertTests : WithReverts
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task Records_that_have_swapped_unique_values_swap_them_back_across_transactions()
     {
         (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
@@ -232,7 +231,6 @@ internal sealed class RevertTests : WithReverts
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task A_large_delete_asks_on_a_terminal([Values("y", "")] string answer)
     {
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => PutAsync($"a/{i}", "")));

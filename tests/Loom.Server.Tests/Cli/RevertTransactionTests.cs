@@ -5,6 +5,7 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: a revert takes back whole transactions, or changes nothing until the operator has chosen.</summary>
+[Category(Tier.Slow)]
 internal sealed class RevertTransactionTests : WithReverts
 {
     // With 100, the receiver spends just what it got, and so has its old balance again.
@@ -107,7 +108,6 @@ internal sealed class RevertTransactionTests : WithReverts
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task A_group_that_is_too_large_for_one_transaction_goes_back_only_if_it_may_be_split()
     {
         const int Keys = 12;
@@ -125,7 +125,6 @@ internal sealed class RevertTransactionTests : WithReverts
     // The two accounts of a transfer lie far apart, so a revert in key order would put them into different steps.
     [TestCase("revert")]
     [TestCase("keep", Category = Tier.Full)]
-    [Category(Tier.Slow)]
     public async Task A_bank_under_load_has_its_sum_at_every_revision(string later)
     {
         const int Pairs = 400;

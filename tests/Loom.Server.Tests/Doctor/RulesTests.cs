@@ -1,5 +1,6 @@
 using Loom.AspNetCore.Doctor;
 using Loom.Store.Inspection;
+using Loom.TestSupport;
 using static Loom.Server.Tests.Doctor.Patient;
 
 namespace Loom.Server.Tests.Doctor;
@@ -315,6 +316,7 @@ internal sealed class RulesTests
     ];
 
     [Test]
+    [Category(Tier.Slow)]
     public void Each_fault_gives_its_findings_and_no_others()
     {
         using IDisposable all = Assert.EnterMultipleScope();

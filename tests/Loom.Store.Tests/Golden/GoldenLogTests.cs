@@ -32,6 +32,7 @@ internal sealed partial class GoldenLogTests
             .Order(StringComparer.Ordinal);
 
     [Test]
+    [Category(Tier.Slow)]
     public void Each_entry_has_the_result_that_it_always_had(
         [ValueSource(nameof(Files))] string file,
         [Values] bool callerWaits

@@ -12,6 +12,7 @@ namespace Loom.Store.Tests.Hosting;
 internal sealed class AddLoomTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_host_opens_the_store_answers_for_its_health_and_closes_it()
     {
         string directory = Path.Combine(Path.GetTempPath(), "loom-host-" + Guid.NewGuid().ToString("N"));

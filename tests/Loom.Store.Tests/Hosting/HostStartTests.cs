@@ -81,6 +81,7 @@ internal sealed class HostStartTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_class_that_does_not_fit_ends_a_host_before_it_writes_also_if_its_store_opens_late()
     {
         await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });

@@ -27,6 +27,7 @@ internal sealed class EntryRebuildTests
     /// <summary>The larger state has about ten batches of entries.</summary>
     [TestCase(60)]
     [TestCase(2000, Category = Tier.Slow)]
+    [Category(Tier.Slow)]
     public void A_restart_and_a_snapshot_have_the_entries_that_apply_has_built(int records)
     {
         DirectoryInfo root = Directory.CreateTempSubdirectory("loom-entries-");

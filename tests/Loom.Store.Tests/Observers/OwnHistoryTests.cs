@@ -14,6 +14,7 @@ namespace Loom.Store.Tests.Observers;
 internal sealed class OwnHistoryTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public void Dropped_and_skipped_history_changes_no_outcome_and_no_hash([Range(1, 3)] int seed)
     {
         Random random = new(seed);

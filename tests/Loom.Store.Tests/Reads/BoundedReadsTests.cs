@@ -33,6 +33,7 @@ public sealed class BoundedReadsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_replica_keeps_itself_fresh_until_a_minute_after_the_last_read()
     {
         CountedTimers time = new();

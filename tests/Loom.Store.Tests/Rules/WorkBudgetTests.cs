@@ -226,6 +226,7 @@ internal sealed class WorkBudgetTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_costly_read_ends_at_its_budget_or_when_its_caller_has_left()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -256,6 +257,7 @@ internal sealed class WorkBudgetTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_walk_of_apply_skips_only_keys_that_are_still_deleted()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

@@ -40,6 +40,7 @@ internal sealed class LoginPaceTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Wrong_passwords_delay_only_their_name_at_their_address()
     {
         for (int i = 0; i < LoginPace.Places; i++)
@@ -60,6 +61,7 @@ internal sealed class LoginPaceTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_right_password_does_not_wait_behind_callers_that_retry_an_old_one()
     {
         for (int round = 0; round < 2; round++)
