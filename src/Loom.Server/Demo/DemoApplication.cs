@@ -15,7 +15,12 @@ internal sealed class DemoApplication : IAsyncDisposable
 {
     private const int Writers = 3;
     private const int Readers = 2;
-    private const int WritesPerCluster = 40;
+
+    /// <summary>
+    /// The time between two new clusters of one application. Jobs take a fixed time, so their number must not grow with
+    /// the machine's speed. At this pace they keep most workers busy, and leave no backlog for the audit to wait for.
+    /// </summary>
+    private static readonly TimeSpan ClusterInterval = TimeSpan.FromSeconds(1);
 
     private readonly DemoCluster cluster;
     private readonly DemoLedger ledger;
@@ -24,6 +29,7 @@ internal sealed class DemoApplication : IAsyncDisposable
     private readonly string site;
     private readonly int seed;
     private long nextId;
+    private long lastCreation;
 
     public DemoApplication(DemoCluster cluster, string site, DemoLedger ledger, int seed)
     {
@@ -107,10 +113,17 @@ internal sealed class DemoApplication : IAsyncDisposable
 
     private Task WriteAsync(Random random, CancellationToken token) =>
         // The first clusters give every worker something to do from the start.
-        Volatile.Read(ref nextId) < Writers
-        || random.Next(WritesPerCluster) == 0
+        TakeTurnToCreate() || Volatile.Read(ref nextId) < Writers
             ? CreateClusterAsync(random)
             : VisitAsync(random);
+
+    /// <summary>Returns true to one writer in each <see cref="ClusterInterval"/>, beginning with the first call.</summary>
+    private bool TakeTurnToCreate()
+    {
+        long last = Volatile.Read(ref lastCreation);
+        return (last == 0 || Stopwatch.GetElapsedTime(last) >= ClusterInterval)
+            && Interlocked.CompareExchange(ref lastCreation, Stopwatch.GetTimestamp(), last) == last;
+    }
 
     /// <summary>
     /// Writes a cluster, its three tasks and their jobs in one transaction, so that they appear together or not at all.

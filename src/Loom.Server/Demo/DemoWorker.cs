@@ -25,7 +25,7 @@ internal static class DemoWorker
     {
         JobWorkerOptions options = new()
         {
-            MaxConcurrency = 3,
+            MaxConcurrency = 5,
             SilenceTimeout = SilenceTimeout,
             RepeatedCrashDelay = StepTime,
             LoggerFactory = logs,
