@@ -12,7 +12,7 @@ internal static class DemoCommand
 
     public static Command Create(CommandContext context)
     {
-        DurationOption length = new("--for", "how long traffic runs; at least 10s", "15s")
+        DurationOption length = new("--for", "how long traffic runs; at least 10s", "12s")
         {
             Least = TimeSpan.FromSeconds(MinSeconds),
             Most = TimeSpan.FromDays(1),

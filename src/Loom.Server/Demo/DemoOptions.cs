@@ -4,10 +4,10 @@ namespace Loom.Server.Demo;
 internal sealed record DemoOptions
 {
     /// <summary>
-    /// How long the traffic runs, in seconds. The default is 15. It is at least 10, because otherwise a datacenter
+    /// How long the traffic runs, in seconds. The default is 12. It is at least 10, because otherwise a datacenter
     /// could not die and come back.
     /// </summary>
-    public double Seconds { get; init; } = 15;
+    public double Seconds { get; init; } = 12;
 
     /// <summary>
     /// The simulated round trips in ms: east-west, west-south and east-south. If it is empty, no delay is added.
