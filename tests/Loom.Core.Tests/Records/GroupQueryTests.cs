@@ -135,10 +135,12 @@ internal sealed class GroupQueryTests : HotKeyFixture
 
     // Without a rival, no condition may have to reject what a function has seen: it never sees a state that did not exist.
     [TestCaseSource(nameof(Seeds))]
+    [Category(Tier.Slow)]
     public Task Each_run_in_a_group_sees_what_a_serial_run_would(int seed) =>
         CompareWithModelAsync(seed, hasRival: false);
 
     [TestCaseSource(nameof(Seeds))]
+    [Category(Tier.Slow)]
     public Task Groups_beside_a_rival_equal_a_serial_run_in_the_order_of_revisions(int seed) =>
         CompareWithModelAsync(seed, hasRival: true);
 

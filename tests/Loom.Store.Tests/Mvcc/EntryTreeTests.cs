@@ -12,6 +12,7 @@ internal sealed class EntryTreeTests
     [TestCase(3, 0)]
     [TestCase(3000, 40)]
     [TestCase(1000, 1500, Category = Tier.Slow)]
+    [Category(Tier.Slow)]
     public void Random_changes_and_compactions_leave_each_revision_right(int keyCount, int maxPadding)
     {
         Random random = new(keyCount);

@@ -167,6 +167,7 @@ internal sealed class LoomTestClusterTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task After_any_order_of_faults_all_members_hold_what_was_acknowledged([Range(1, 4)] int seed)
     {
         await using LoomTestCluster cluster = new();
