@@ -565,11 +565,30 @@ internal sealed class ClusterFormation : IPeerGate
             // stranger.
             bool belongs = match.Mismatch(hello) is null && validator.OfVersion(hello) is null;
             (HelloVerdict verdict, string reason) = validator.Validate(hello, out news);
+            if (verdict == HelloVerdict.TooOld)
+            {
+                NoteTooOld(hello.Name, reason);
+            }
             return new HelloResponse(
                 verdict,
                 reason,
                 belongs ? self.To(hello.From, hello.Channel) : self.ToStranger(hello)
             );
+        }
+    }
+
+    /// <summary>
+    /// Shows in the status why a member's call was refused. Our own calls cannot find that out, because its version hangs
+    /// up at a hello of a later feature level.
+    /// </summary>
+    private void NoteTooOld(string name, string reason)
+    {
+        if (
+            cluster.Current.Members.FirstOrDefault(one => one.Name == name) is { } member
+            && heard.LevelOf(member.Id) == 0
+        )
+        {
+            responses.NoteProblem(member.Id, new PeerProblem(name, IsTheirs: false, reason));
         }
     }
 

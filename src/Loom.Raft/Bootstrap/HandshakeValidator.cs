@@ -1,4 +1,4 @@
-using Loom.Platform;
+using Loom.Raft.Model;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Bootstrap;
@@ -43,20 +43,10 @@ internal sealed class HandshakeValidator(OwnCluster cluster, ClusterMatch match,
     /// <summary>Refuses a peer whose build cannot follow the feature level of this member's cluster, or of its own.</summary>
     public Refusal? OfVersion(PeerHello theirs)
     {
-        if (cluster.IsFormed)
-        {
-            return theirs.LevelProblem(cluster.Current.FeatureLevel, theirs.Name) is { } problem
-                ? new Refusal(HelloVerdict.TooOld, problem)
-                : null;
-        }
-
-        // This member has yet to join. The peer supports the level of its own cluster, so the two builds define it
-        // differently.
-        return theirs.Current?.FeatureLevel is int level && level > theirs.Speaks.Newest
-            ? new Refusal(
-                HelloVerdict.TooOld,
-                $"the cluster has the feature level {level}, and {cluster.Self.Name} runs another build, Loom {NodeVersion.Text}, which defines that level differently. Install Loom {theirs.Build?.Version} there"
-            )
+        // A member that has yet to join goes by the cluster of its peer.
+        int level = (cluster.IsFormed ? cluster.Current : theirs.Current)?.FeatureLevel ?? FeatureLevel.First;
+        return theirs.LevelProblem(level, theirs.Name, cluster.Self.Name) is { } problem
+            ? new Refusal(HelloVerdict.TooOld, problem)
             : null;
     }
 

@@ -202,7 +202,8 @@ internal sealed class PeerResponses(
         changed.Set();
     }
 
-    private void NoteProblem(MemberId peer, PeerProblem? trouble)
+    /// <summary>Records why a peer is refused, or with null that it no longer is.</summary>
+    public void NoteProblem(MemberId peer, PeerProblem? trouble)
     {
         if (trouble is not { } found)
         {

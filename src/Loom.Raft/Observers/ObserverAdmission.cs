@@ -44,7 +44,8 @@ internal static class ObserverAdmission
             )
         : theirs.Channel == ChannelKind.ObserverRpc && theirs.ClusterId != 0 && theirs.ClusterId != lineage.Cluster
             ? (HelloVerdict.WrongCluster, "the observer holds the data of another cluster")
-        : theirs.LevelProblem(members.FeatureLevel, "the observer") is { } problem ? (HelloVerdict.TooOld, problem)
+        : theirs.LevelProblem(members.FeatureLevel, "the observer", "its member") is { } problem
+            ? (HelloVerdict.TooOld, problem)
         : null;
 
     /// <summary>

@@ -236,24 +236,23 @@ internal sealed record PeerHello
     }
 
     /// <summary>
-    /// Returns why the sender cannot be part of a cluster at this feature level, or null if it can. The text names both
-    /// builds, so that it means the same in the logs of both sides.
+    /// Returns why the sender and this build cannot share a cluster at this feature level, or null if they can. The text
+    /// names both sides, so that it means the same in the logs of both.
     /// </summary>
     /// <param name="level">The feature level of the cluster.</param>
     /// <param name="sender">The words for the sender, such as its name.</param>
-    public string? LevelProblem(int level, string sender)
+    /// <param name="receiver">The words for this member.</param>
+    public string? LevelProblem(int level, string sender, string receiver)
     {
         if (Speaks.Newest >= level)
         {
             return null;
         }
 
-        string version = Build?.Version ?? "0.9";
-        string fault =
-            FeatureLevel.First + Build?.Fingerprints.Length >= level
-                ? $"another build, Loom {version}, which defines that level differently"
-                : $"Loom {version}, which supports only level {Speaks.Newest}";
-        return $"the cluster has the feature level {level}, and {sender} runs {fault}. Install Loom {NodeVersion.Text} there";
+        // Each of two such builds refuses the other, and neither knows which one the operator meant to run.
+        return Build is { } build && FeatureLevel.First + build.Fingerprints.Length >= level
+            ? $"{sender} (Loom {build.Version}) and {receiver} (Loom {NodeVersion.Text}) run builds that define the feature level {level} differently. Install the build that most members run on the others"
+            : $"the cluster has the feature level {level}, and {sender} runs Loom {Build?.Version ?? "0.9"}, which supports only level {Speaks.Newest}. Install Loom {NodeVersion.Text} there";
     }
 
     private static Configuration? DecodeConfiguration(ReadOnlySpan<byte> bytes)

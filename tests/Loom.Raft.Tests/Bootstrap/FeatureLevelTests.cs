@@ -97,6 +97,21 @@ public sealed class FeatureLevelTests
         Assert.That(response.Self.Current, Is.Null);
     }
 
+    [Test]
+    public void The_status_says_why_an_older_member_is_missing_until_it_is_upgraded()
+    {
+        west.Adopt(1, Raise().Wanted!);
+        west.IsAllUp = false;
+        _ = Greet(south, Old);
+        Assert.That(west.Formation.Problem, Does.Contain("south runs Loom 0.9"));
+
+        _ = west.Formation.OnResponse(
+            south.Id,
+            south.Formation.Validate(west.Formation.Hello(south.Id, ChannelKind.Control), out _)
+        );
+        Assert.That(west.Formation.Problem, Is.Null);
+    }
+
     /// <summary>The follower let the older member in before it knew of the new level, and may lead next.</summary>
     [Test]
     public void An_older_member_loses_its_connection_with_a_follower_that_learns_of_a_new_level()

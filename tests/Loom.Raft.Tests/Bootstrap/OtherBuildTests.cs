@@ -55,10 +55,7 @@ internal sealed class OtherBuildTests
         HelloResponse response = west.Formation.Validate(HelloOf(east, Other), out _);
 
         Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.TooOld));
-        Assert.That(
-            response.Reason,
-            Does.Contain("east runs another build, Loom 7.7.7").And.Contain($"Install Loom {NodeVersion.Text}")
-        );
+        Assert.That(response.Reason, Does.Contain("east (Loom 7.7.7)").And.Contain($"west (Loom {NodeVersion.Text})"));
         Assert.That(
             west.Formation.Validate(HelloOf(east, PeerBuild.Own), out _).Verdict,
             Is.EqualTo(HelloVerdict.Accepted)
@@ -74,7 +71,7 @@ internal sealed class OtherBuildTests
         HelloResponse response = emptied.Formation.Validate(HelloOf(east, Other), out _);
 
         Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.TooOld));
-        Assert.That(response.Reason, Does.Contain("Install Loom 7.7.7"));
+        Assert.That(response.Reason, Does.Contain("east (Loom 7.7.7)"));
     }
 
     [Test]
