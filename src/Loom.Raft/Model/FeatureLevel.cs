@@ -46,7 +46,7 @@ internal static class FeatureLevel
     public static ulong FingerprintOf(int level) =>
         level switch
         {
-            Second => 0x959e853213bd3758,
+            Second => 0xffb1f62b67bb04b3,
             _ => 0,
         };
 }

@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using System.Reflection;
 using System.Text;
 using Loom.Raft.Model;
 using Loom.TestSupport;
@@ -28,9 +29,9 @@ internal sealed class LevelFingerprintTests
             .FirstOrDefault(line => line.StartsWith(prefix, StringComparison.Ordinal));
 
         string logs = Path.Combine(tests, "Loom.Store.Tests", "Golden", $"level-{FeatureLevel.Latest}");
-        IEnumerable<string> definition = GoldenPeerMessages
-            .Lines()
-            .Concat(GoldenPeerCalls.Lines())
+        string[] messages = [.. GoldenPeerMessages.Lines(), .. GoldenPeerCalls.Lines()];
+        IEnumerable<string> definition = messages
+            .Concat(FieldsOf(messages))
             .Where(line => !line.StartsWith(prefix, StringComparison.Ordinal))
             .Concat(Directory.Exists(logs) ? Directory.EnumerateFiles(logs).SelectMany(File.ReadLines) : [])
             .Order(StringComparer.Ordinal);
@@ -39,7 +40,34 @@ internal sealed class LevelFingerprintTests
         Assert.That(
             GoldenPeerMessages.FingerprintLine(FeatureLevel.Latest),
             Is.EqualTo(released ?? $"{prefix}{computed:x16}"),
-            "Put the expected value into FeatureLevel.FingerprintOf."
+            "A message between members or a golden log has changed. Make sure that a cluster at an earlier level never sends the new form. Then put the expected value into FeatureLevel.FingerprintOf."
         );
+    }
+
+    /// <summary>
+    /// Returns the properties of the messages, and of the records in them. A field that is sent only when it is set changes
+    /// no sample's bytes, but an older member cannot read it.
+    /// </summary>
+    private static IEnumerable<string> FieldsOf(string[] lines)
+    {
+        HashSet<string> names = [.. lines.Select(line => line.Split(' ')[0])];
+        Assembly engine = typeof(FeatureLevel).Assembly;
+        Queue<Type> waiting = new(engine.GetTypes().Where(type => names.Contains(type.Name)));
+        HashSet<Type> seen = [.. waiting];
+        while (waiting.TryDequeue(out Type? message))
+        {
+            foreach (PropertyInfo field in message.GetProperties().Where(property => property.CanWrite))
+            {
+                yield return $"{message.Name}.{field.Name}";
+                Type type = field.PropertyType;
+                foreach (Type part in type.GenericTypeArguments.Append(type.GetElementType() ?? type))
+                {
+                    if (part.Assembly == engine && seen.Add(part))
+                    {
+                        waiting.Enqueue(part);
+                    }
+                }
+            }
+        }
     }
 }
