@@ -38,9 +38,9 @@ internal sealed class RaftDirectory(string path, DirectoryLock? hold) : IDisposa
     /// <summary>
     /// Reads the identity and the whole log, and verifies every checksum. The report lists the faults.
     /// </summary>
-    /// <inheritdoc cref="DirectoryInspector.Run(IFileSystem, string, IStoredState)"/>
-    public RaftDirectoryReport Examine(IStoredState? stored = null) =>
-        DirectoryInspector.Run(PosixFileSystem.ReadOnly, Path, stored);
+    /// <inheritdoc cref="DirectoryInspector.Run(IFileSystem, string, IStoredState, TrialReplay)"/>
+    public RaftDirectoryReport Examine(IStoredState? stored = null, TrialReplay trial = TrialReplay.Never) =>
+        DirectoryInspector.Run(PosixFileSystem.ReadOnly, Path, stored, trial);
 
     /// <summary>
     /// Opens the state in this directory, so that the log can be applied to it. Damaged parts are left out, and

@@ -57,8 +57,8 @@ internal sealed class StoredStore(string dataDirectory) : IStoredState
 
     /// <inheritdoc/>
     /// <remarks>
-    /// Those builds wrote some definitions of indexes in another form. A replay would refuse the definition, and then
-    /// each write that requires the index.
+    /// Those builds wrote the constants in the definition of an index without the prefix of their type, as in "j:0". A
+    /// replay would refuse that definition, and then each write that requires the index.
     /// </remarks>
     public bool IsForeign(ReadOnlyMemory<byte> payload)
     {
@@ -67,7 +67,7 @@ internal sealed class StoredStore(string dataDirectory) : IStoredState
             return CommandReader.Decode(payload) is TransactionCommand { Transaction.Success: { } operations }
                 && operations
                     .OfType<IndexOperation>()
-                    .Any(one => one.Action == IndexAction.Define && IndexDefinition.Read(one.Text.ToArray()) is null);
+                    .Any(one => one.Action == IndexAction.Define && IsOlderDefinition(one.Text.Span));
         }
         catch (CommandFormatException)
         {
@@ -75,6 +75,11 @@ internal sealed class StoredStore(string dataDirectory) : IStoredState
             return false;
         }
     }
+
+    // Loom 0.9 also logs definitions that it then refuses, such as one that is nested too deeply.
+    private static bool IsOlderDefinition(ReadOnlySpan<byte> json) =>
+        IndexDefinition.Read(json) is null
+        && Encoding.UTF8.GetString(json).Split("\"Value\":\"").Skip(1).Any(value => value is not [_, ':', ..]);
 
     private static StatePosition? PositionOf(Func<CheckpointFile> read)
     {

@@ -49,7 +49,11 @@ internal sealed class OtherBuildTests
         await CrashAsync(hasCheckpoint);
         ChangeMark(mark => mark with { Hash = mark.Hash + 1, BuildId = 1, Writer = Writer });
 
-        await AssertRefusedAsync($"was written by {Writer}");
+        string reason = $"was written by {Writer}";
+        List<string> before = MemberFiles.Describe(Data);
+        await Assert.ThatAsync(OpenAsync, ErrorCode.IsThrown(LoomErrorCode.CannotOpen).And.Message.Contains(reason));
+        AssertToolsSay(reason);
+        Assert.That(MemberFiles.Describe(Data), Is.EqualTo(before));
     }
 
     [Test]
@@ -67,7 +71,7 @@ internal sealed class OtherBuildTests
             );
         }
 
-        Assert.That(LoomRecovery.Examine(Data).Problem, Does.Contain($"delete {MarkFile}"));
+        AssertToolsSay($"delete {MarkFile}");
         File.Delete(MarkFile);
         await AssertOpensAsync();
     }
@@ -108,28 +112,45 @@ internal sealed class OtherBuildTests
     [Test]
     public async Task A_log_from_before_the_first_release_is_refused_by_its_definition_of_an_index()
     {
-        await CrashAsync(hasCheckpoint: false, async store =>
+        const string Reason = "older than Loom 0.9";
+        await CrashWithoutHashAsync("""{"Name":"day","Selector":{"Parts":[{"Kind":"Member","Value":"Sunday"}]}}""");
+
+        List<string> before = MemberFiles.Describe(Data);
+        await Assert.ThatAsync(OpenAsync, ErrorCode.IsThrown(LoomErrorCode.CannotOpen).And.Message.Contains(Reason));
+        Assert.That(
+            () => LoomDirectory.Verify(Data),
+            ErrorCode.IsThrown(LoomErrorCode.CannotOpen).And.Message.Contains(Reason)
+        );
+        Assert.That(
+            () => LoomRecovery.Examine(Data),
+            ErrorCode.IsThrown(LoomErrorCode.CannotOpen).And.Message.Contains(Reason)
+        );
+        Assert.That(MemberFiles.Describe(Data), Is.EqualTo(before));
+    }
+
+    [Test]
+    public async Task A_log_of_the_first_release_opens_although_that_has_refused_a_definition()
+    {
+        await CrashWithoutHashAsync("""{"Name":"day","Selector":{"Parts":[{"Kind":"Member","Value":"j:0"}]}}""");
+
+        await AssertOpensAsync();
+    }
+
+    /// <summary>Leaves a directory as Loom 0.9 and earlier builds do, whose log has a definition that apply refuses.</summary>
+    private async Task CrashWithoutHashAsync(string definition)
+    {
+        IndexOperation define = new(IndexAction.Define, "stock"u8.ToArray(), "day:n291c8bad"u8.ToArray())
         {
-            IndexOperation define = new(IndexAction.Define, "stock"u8.ToArray(), "day:n291c8bad"u8.ToArray())
-            {
-                Text = Encoding.UTF8.GetBytes(
-                    """{"Name":"day","Type":"integer","Selector":{"Parts":[{"Kind":"Read"}]}}"""
-                ),
-            };
-            await Assert.ThatAsync(
+            Text = Encoding.UTF8.GetBytes(definition),
+        };
+        await CrashAsync(hasCheckpoint: false, store =>
+            Assert.ThatAsync(
                 async () => await store.Replica.ProposeAsync(new TransactionCommand(new([], [define], [])), default),
                 ErrorCode.IsThrown(LoomErrorCode.InvalidRequest)
-            );
-        });
-        Assert.That(
-            LoomDirectory.Verify(Data).WouldStart,
-            Is.True,
-            "the hash shows that the writer has refused it too"
+            )
         );
         File.Delete(MarkFile);
         File.Delete(Path.Combine(Data, VersionFile.FileName));
-
-        await AssertRefusedAsync("older than Loom 0.9");
     }
 
     private async Task CrashAsync(bool hasCheckpoint, Func<LoomStore, Task>? more = null)
@@ -164,18 +185,12 @@ internal sealed class OtherBuildTests
         Assert.That(await store.GetAsync<long>("count"), Is.EqualTo(42));
     }
 
-    private async Task AssertRefusedAsync(string reason)
+    private void AssertToolsSay(string reason)
     {
-        List<string> before = MemberFiles.Describe(Data);
-        await Assert.ThatAsync(OpenAsync, ErrorCode.IsThrown(LoomErrorCode.CannotOpen).And.Message.Contains(reason));
-        Assert.That(
-            () => LoomDirectory.Verify(Data),
-            ErrorCode.IsThrown(LoomErrorCode.CannotOpen).And.Message.Contains(reason)
-        );
-        Assert.That(
-            () => LoomRecovery.Examine(Data),
-            ErrorCode.IsThrown(LoomErrorCode.CannotOpen).And.Message.Contains(reason)
-        );
-        Assert.That(MemberFiles.Describe(Data), Is.EqualTo(before));
+        LoomDirectoryReport report = LoomDirectory.Verify(Data);
+        Assert.That(report.WouldStart, Is.False);
+        Assert.That(report.Start, Does.Contain(reason));
+        Assert.That(report.Damage, Is.Empty);
+        Assert.That(LoomRecovery.Examine(Data).Problem, Does.Contain(reason));
     }
 }

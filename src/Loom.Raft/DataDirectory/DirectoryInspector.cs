@@ -26,17 +26,23 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
     /// <param name="files">The file system.</param>
     /// <param name="path">The data directory.</param>
     /// <param name="stored">The files of the state machine, if they are to be checked for their version too.</param>
+    /// <param name="trial">Says when to replay the log on those files.</param>
     /// <exception cref="RaftException">CannotOpen: another version wrote the directory, and this one cannot use
     /// it.</exception>
-    public static RaftDirectoryReport Run(IFileSystem files, string path, IStoredState? stored = null)
+    public static RaftDirectoryReport Run(
+        IFileSystem files,
+        string path,
+        IStoredState? stored = null,
+        TrialReplay trial = TrialReplay.Never
+    )
     {
         DirectoryInspector inspector = new(files, path);
         try
         {
             inspector.Run();
-            if (stored is not null && inspector.report is { Name: not null } found)
+            if (stored is not null)
             {
-                new VersionCheck(files, path, new LogIdentity(found.ClusterId, found.MemberId), stored).Run();
+                inspector.CheckVersion(stored, trial);
             }
         }
         catch (RaftException e) when (e.OtherVersion is { } other)
@@ -72,6 +78,18 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
         PeerMemory peers = new();
         Guard(() => peers = ReadPeers());
         Guard(() => ReadStarts(identity, peers));
+    }
+
+    private void CheckVersion(IStoredState stored, TrialReplay trial)
+    {
+        try
+        {
+            new VersionCheck(files, path, new LogIdentity(report.ClusterId, report.MemberId), stored, trial).Run();
+        }
+        catch (RaftException e) when (e.OtherVersion is null)
+        {
+            report = report with { Refusal = e.Message };
+        }
     }
 
     private void ReadStarts(MemberIdentity identity, PeerMemory peers)

@@ -13,7 +13,7 @@ namespace Loom.Raft.DataDirectory;
 /// <code>
 /// DIRECTORY/lock            the file that is locked
 /// DIRECTORY/cluster         who this member is (MemberIdentity)
-/// DIRECTORY/version         the version of Loom that last opened it (VersionFile)
+/// DIRECTORY/loom-version    the version of Loom that last opened it (VersionFile)
 /// DIRECTORY/proposal        the initial configuration it has agreed to, until it is formed (ProposalFile)
 /// DIRECTORY/restored        the backup from which it was restored, if any (RestoredFile)
 /// DIRECTORY/starts          how often it was started, and by which processes (StartCounter)
@@ -139,7 +139,13 @@ internal sealed class MemberDirectory : IDisposable
     /// <inheritdoc cref="VersionCheck"/>
     /// <exception cref="RaftException">CannotOpen: this build must not use the directory.</exception>
     public void CheckVersion(IStoredState stored) =>
-        new VersionCheck(files, path, new LogIdentity(Identity.ClusterId, Identity.Id), stored).Run();
+        new VersionCheck(
+            files,
+            path,
+            new LogIdentity(Identity.ClusterId, Identity.Id),
+            stored,
+            TrialReplay.OfOtherBuild
+        ).Run();
 
     /// <summary>
     /// Durably counts this start of a formed member, and records its version. Call it after all that may refuse the

@@ -18,7 +18,14 @@ namespace Loom.Raft.DataDirectory;
 /// <param name="path">The data directory, which the caller has locked.</param>
 /// <param name="whose">The member that owns the directory. Its cluster id is 0 if it has no log yet.</param>
 /// <param name="stored">The files of the state machine.</param>
-internal sealed class VersionCheck(IFileSystem files, string path, LogIdentity whose, IStoredState stored)
+/// <param name="trial">Says when to replay the log.</param>
+internal sealed class VersionCheck(
+    IFileSystem files,
+    string path,
+    LogIdentity whose,
+    IStoredState stored,
+    TrialReplay trial
+)
 {
     private string LogPath => $"{path}/raft";
 
@@ -35,17 +42,17 @@ internal sealed class VersionCheck(IFileSystem files, string path, LogIdentity w
         }
         catch (Exception e) when (IsLeftToStart(e))
         {
-            // The real replay can repair what it reads, needs less memory, and is verified too.
+            // A start can repair what it reads, needs less memory, and verifies its own replay.
         }
     }
 
     /// <summary>Returns whether an error shows damage or a lack of resources, and says nothing about versions.</summary>
-    private static bool IsLeftToStart(Exception error) =>
+    private bool IsLeftToStart(Exception error) =>
         error
             is IOException
                 or UnauthorizedAccessException
                 or RaftException { Code: not RaftErrorCode.CannotOpen, OtherVersion: null }
-        || error.GetBaseException() is OutOfMemoryException;
+        || (trial != TrialReplay.Always && error.GetBaseException() is OutOfMemoryException);
 
     private long NewestCheckpoint()
     {
@@ -61,7 +68,7 @@ internal sealed class VersionCheck(IFileSystem files, string path, LogIdentity w
     private void CheckLog(long checkpoint)
     {
         AppliedMark? found = AppliedMark.Read(files, LogPath, whose.ClusterId);
-        if (found is { } mark && mark.Index > checkpoint && mark.BuildId != stored.BuildId)
+        if (found is { } mark && mark.Index > checkpoint && NeedsTrial(mark))
         {
             TryReplay(mark);
         }
@@ -71,10 +78,10 @@ internal sealed class VersionCheck(IFileSystem files, string path, LogIdentity w
         }
     }
 
-    /// <summary>
-    /// Replays the log in memory. That loads the state one more time, but only at the first start of a new build after a
-    /// crash, because an orderly stop leaves nothing to replay.
-    /// </summary>
+    private bool NeedsTrial(AppliedMark mark) =>
+        trial == TrialReplay.Always || (trial == TrialReplay.OfOtherBuild && mark.BuildId != stored.BuildId);
+
+    /// <summary>Replays the log in memory. That is needed only after a crash: an orderly stop leaves nothing to replay.</summary>
     private void TryReplay(AppliedMark mark)
     {
         using StoredLog log = StoredLog.Open(files, LogPath, whose);
@@ -84,10 +91,10 @@ internal sealed class VersionCheck(IFileSystem files, string path, LogIdentity w
             return;
         }
 
-        IReplicatedStateMachine trial = stored.CreateTrial();
+        IReplicatedStateMachine machine = stored.CreateTrial();
         try
         {
-            Applier applier = new(trial, new SessionTable());
+            Applier applier = new(machine, new SessionTable());
             OpenedState opened = applier.Open(
                 new StateOrigin(whose.ClusterId, whose.MemberId, state.BaseIndex, state.LastIndex)
             );
@@ -97,13 +104,14 @@ internal sealed class VersionCheck(IFileSystem files, string path, LogIdentity w
                 _ = applier.TryApplyTo(log, mark.Index, CancellationToken.None);
             }
         }
-        catch (Exception e) when (e is not (RaftException or OperationCanceledException) && !IsLeftToStart(e))
+        catch (Exception e)
+            when (e is not (RaftException or OperationCanceledException or OutOfMemoryException) && !IsLeftToStart(e))
         {
             throw new OtherVersion($"This version cannot replay its log: {e.Message.TrimEnd('.')}").ToError();
         }
         finally
         {
-            trial.Close();
+            machine.Close();
         }
     }
 

@@ -6,7 +6,7 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// The file DIRECTORY/version, which names the version of Loom that last opened the directory. A version that cannot
+/// The file DIRECTORY/loom-version, which names the version of Loom that last opened the directory. A version that cannot
 /// read the other files tells the operator to use that one (rule L13).
 /// </summary>
 /// <remarks>
@@ -15,7 +15,7 @@ namespace Loom.Raft.DataDirectory;
 /// </remarks>
 internal static class VersionFile
 {
-    public const string FileName = "version";
+    public const string FileName = "loom-version";
     private const int MaxBytes = 128;
 
     /// <summary>Records this version, unless the file names it already or the disk is full.</summary>

@@ -128,7 +128,7 @@ internal readonly record struct AppliedMark(
     public void Demand(Applier applier, string dataDirectory)
     {
         bool isSameVersion = Writer == OwnWriter;
-        string writer = isSameVersion ? $"another build of {Writer}" : Writer;
+        string writer = isSameVersion ? $"another build or an earlier run of {Writer}" : Writer;
         string lastResort = isSameVersion
             ? $" If the program has not changed, its earlier run has computed wrong data: to accept the replay, delete {dataDirectory}/raft/{FileName}."
             : "";

@@ -37,6 +37,13 @@ internal sealed record RaftDirectoryReport
     /// <summary>The report on the log, or null if there is no log yet or it is damaged.</summary>
     public RaftLogReport? Log { get; init; }
 
+    /// <summary>
+    /// Why this build would refuse the directory although it can read it, such as a replay that gives other data. It is
+    /// null if there is no such reason.
+    /// </summary>
+    [JsonIgnore]
+    public string? Refusal { get; init; }
+
     /// <summary>The process starts that the directory remembers, or null if they are not known.</summary>
     public RaftStartsReport? Starts { get; init; }
 

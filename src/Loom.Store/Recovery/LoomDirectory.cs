@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.DataDirectory;
 using Loom.Store.Events;
 using Loom.Store.Model;
 using Loom.Store.Storage;
@@ -22,7 +23,7 @@ internal static class LoomDirectory
         try
         {
             using RaftDirectory directory = RaftDirectory.OpenForReading(path);
-            RaftDirectoryReport raft = directory.Examine(new StoredStore(directory.Path));
+            RaftDirectoryReport raft = directory.Examine(new StoredStore(directory.Path), TrialReplay.Always);
             List<CheckpointReport> checkpoints = new CheckpointInspector(
                 Path.Combine(directory.Path, "records"),
                 raft.ClusterId,
@@ -83,6 +84,11 @@ internal static class LoomDirectory
         if (raft.Faults.Count > 0)
         {
             return "what is damaged cannot be done without; in a larger cluster the member puts the directory aside and joins again, alone it refuses";
+        }
+
+        if (raft.Refusal is { } refusal)
+        {
+            return refusal;
         }
 
         if (raft.Log is not { } log)

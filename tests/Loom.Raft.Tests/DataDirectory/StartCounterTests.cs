@@ -64,7 +64,7 @@ public sealed class StartCounterTests
             () => StartCounter.Raise(disk, "m", Identity, 1),
             ErrorCode
                 .IsThrown(RaftErrorCode.CannotOpen)
-                .And.Message.Match("m/starts .*format 1 .*older than format 2")
+                .And.Message.Match("m/starts .*format 1, .*older than format 2")
                 .And.Message.Contains("Use that build")
         );
     }

@@ -44,7 +44,7 @@ internal sealed class OtherFormatTests
             ChangeFormat(path, age == "older" ? (byte)0 : (byte)99);
         }
 
-        File.WriteAllText(Path.Combine(Data, "version"), "7.7.7\n");
+        File.WriteAllText(Path.Combine(Data, "loom-version"), "7.7.7\n");
         List<string> before = MemberFiles.Describe(Data);
         string refusal = age == "older" ? "older than Loom 0.9 wrote it" : "Loom 7.7.7 wrote it. Use that version";
 
