@@ -46,6 +46,9 @@ internal sealed class TestNode : IAsyncDisposable
     )
     {
         LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node, options);
+
+        // A real node forms its cluster at this level.
+        node.Configuration = node.Configuration with { FeatureLevel = Raft.Model.FeatureLevel.Latest };
         ServeSettings settings = new()
         {
             ListenClientUrls = [tls is null ? "http://127.0.0.1:0" : "https://127.0.0.1:0"],
