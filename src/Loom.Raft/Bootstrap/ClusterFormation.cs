@@ -577,6 +577,15 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
+    /// <inheritdoc cref="PeerProblems.TooOld"/>
+    public string? TooOld(MemberId peer)
+    {
+        lock (gate)
+        {
+            return problems.TooOld(peer);
+        }
+    }
+
     /// <summary>
     /// Shows in the status why a member's call was refused. Our own calls cannot find that out, because its version hangs
     /// up at a hello of a later feature level.
@@ -588,7 +597,7 @@ internal sealed class ClusterFormation : IPeerGate
             && heard.LevelOf(member.Id) == 0
         )
         {
-            responses.NoteProblem(member.Id, new PeerProblem(name, IsTheirs: false, reason));
+            responses.NoteProblem(member.Id, new PeerProblem(name, IsTheirs: false, reason) { IsTooOld = true });
         }
     }
 

@@ -10,6 +10,9 @@ namespace Loom.Raft.Bootstrap;
 /// <param name="Reason">The reason, which includes what to do about it.</param>
 internal readonly record struct PeerProblem(string Peer, bool IsTheirs, string Reason)
 {
+    /// <summary>True if the other member's version is too old for the cluster's feature level.</summary>
+    public bool IsTooOld { get; init; }
+
     public override string ToString() =>
         IsTheirs ? $"{Peer} refuses this member: {Reason}" : $"this member refuses {Peer}: {Reason}";
 }
@@ -43,6 +46,10 @@ internal sealed class PeerProblems(ILogger log)
         all[peer] = trouble;
         return true;
     }
+
+    /// <summary>Returns why a peer's version was refused, or null if it was not.</summary>
+    public string? TooOld(MemberId peer) =>
+        all.GetValueOrDefault(peer) is { IsTooOld: true } found ? found.Reason : null;
 
     public void Forget(MemberId peer) => _ = all.Remove(peer);
 

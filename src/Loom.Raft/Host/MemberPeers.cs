@@ -138,7 +138,7 @@ internal sealed class MemberPeers
             IsHeard = Transport.Hears(id),
             ProtocolVersion = Formation.VersionWith(id),
             ClientUrls = Formation.ClientUrlsOf(id),
-            Problem = Transport.ProblemOf(id),
+            Problem = Formation.TooOld(id) ?? Transport.ProblemOf(id),
             Clock = Transport.ClockOf(id),
         };
     }

@@ -103,13 +103,13 @@ public sealed class FeatureLevelTests
         west.Adopt(1, Raise().Wanted!);
         west.IsAllUp = false;
         _ = Greet(south, Old);
-        Assert.That(west.Formation.Problem, Does.Contain("south runs Loom 0.9"));
+        Assert.That(west.Formation.TooOld(south.Id), Does.Contain("south runs Loom 0.9"));
 
         _ = west.Formation.OnResponse(
             south.Id,
             south.Formation.Validate(west.Formation.Hello(south.Id, ChannelKind.Control), out _)
         );
-        Assert.That(west.Formation.Problem, Is.Null);
+        Assert.That(west.Formation.TooOld(south.Id) ?? west.Formation.Problem, Is.Null);
     }
 
     /// <summary>The follower let the older member in before it knew of the new level, and may lead next.</summary>
