@@ -55,6 +55,15 @@ internal static class LoomDirectory
         {
             throw NodeErrors.Translate(exception, isWrite: false, CancellationToken.None);
         }
+        catch (Exception exception) when (exception.GetBaseException() is OutOfMemoryException)
+        {
+            throw new LoomException(
+                LoomErrorCode.CannotOpen,
+                $"{path} cannot be verified, because this process has too little memory for its data. No file was changed. Run the command with more memory.",
+                WriteOutcome.NotApplied,
+                exception
+            );
+        }
     }
 
     /// <summary>
