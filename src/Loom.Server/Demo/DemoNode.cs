@@ -210,6 +210,10 @@ internal sealed class DemoNode(
         };
         // The nodes get killed, and would leave the runtime's diagnostic sockets behind in /tmp.
         info.Environment["DOTNET_EnableDiagnostics"] = "0";
+
+        // The runtime would compile each method again after 30 calls. Six nodes share this machine for only seconds, so
+        // that costs more than it saves. The number is hexadecimal.
+        info.Environment["DOTNET_TC_CallCountThreshold"] = "FFFF";
         return info;
     }
 
