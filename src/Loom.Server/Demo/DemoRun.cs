@@ -140,7 +140,9 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             _ = ledger.TakeSlowest(except: killed);
             cluster.SilenceDatacenter(killed, (int)options.Seconds);
             Task<string> elected = cluster.LeaderDatacenterAsync(token);
-            await UntilAsync(total * 0.66, token);
+
+            // On a busy machine the death comes late. The outage keeps its length, or it would end before the failover.
+            await UntilAsync(clock.Elapsed + (total * 0.33), token);
             slowestCaller = Math.Round(ledger.TakeSlowest(except: killed));
             view.Event($"the slowest caller in the other datacenters has waited {slowestCaller} ms");
             view.Event(
