@@ -133,6 +133,12 @@ public sealed class UpgradeTests
         await Wait.UntilAsync(() => !last.IsRunning && last.Tail().Contains("LOOM1019", StringComparison.Ordinal));
         Assert.That(MemberFiles.Describe(last.DataDirectory), Is.EqualTo(before));
         Assert.That(cluster.Outputs(), Does.Not.Contain("differs"), "a repair must not hide it");
+
+        // With an empty directory, the earlier build gets as far as the handshake.
+        Directory.Delete(last.DataDirectory, recursive: true);
+        cluster.Start(last);
+        await LoomAsync(cluster, cluster.Members[0], ["status"], "which supports only level");
+        await LoomAsync(cluster, cluster.Members[0], ["doctor"], "which supports only level");
     }
 
     /// <summary>

@@ -80,6 +80,10 @@ internal sealed class MemberPeers
             ? listed.PeerUrls
         : self.PeerUrls;
 
+    /// <inheritdoc cref="PeerTransport.ProblemOf"/>
+    /// <remarks>A version that is too old hangs up at our hello, so the transport sees only a closed connection.</remarks>
+    public string ProblemOf(MemberId id) => Formation.TooOld(id) ?? Transport.ProblemOf(id);
+
     /// <summary>
     /// Updates the transport's list of peers to the members that are known now (<see cref="Formation"/>), so that it
     /// connects to them.
@@ -138,7 +142,7 @@ internal sealed class MemberPeers
             IsHeard = Transport.Hears(id),
             ProtocolVersion = Formation.VersionWith(id),
             ClientUrls = Formation.ClientUrlsOf(id),
-            Problem = Formation.TooOld(id) ?? Transport.ProblemOf(id),
+            Problem = ProblemOf(id),
             Clock = Transport.ClockOf(id),
         };
     }

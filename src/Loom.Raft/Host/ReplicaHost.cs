@@ -60,7 +60,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
             Context.Metrics.Dispose();
             throw;
         }
-        peerRpc = new PeerRpc(() => start.Peers.Transport);
+        peerRpc = new PeerRpc(() => start.Peers.Transport, peer => start.Peers.ProblemOf(peer));
         Rpc = new MemberRpc(Handlers, () => (Board.Status.MemberId, Board.Listed), peerRpc.CallAsync);
         _ = Rpc.Handle(LogCopies.Topic, (request, _) => ValueTask.FromResult(start.RespondWithEntries(request.Span)));
         ObserverLevel.Serve(Rpc, () => Feed.Thread.Level);

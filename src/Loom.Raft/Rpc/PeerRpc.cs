@@ -12,7 +12,8 @@ namespace Loom.Raft.Rpc;
 /// and end after they have been idle for a while. So a peer that is never asked costs no thread.
 /// </remarks>
 /// <param name="transport">Returns the current transport. A member that rejoins its cluster creates a new one.</param>
-internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
+/// <param name="problemOf">Returns why a peer is not connected, or an empty text if that is not known.</param>
+internal sealed class PeerRpc(Func<PeerTransport> transport, Func<MemberId, string> problemOf) : IDisposable
 {
     /// <summary>
     /// The maximum number of connections to one peer, and thus of requests that it serves for this member at once.
@@ -45,7 +46,7 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
         // Do not wait for a member that is known to be disconnected.
         if (!closing.IsCancellationRequested && !transport().IsUp(peer, ChannelKind.Control))
         {
-            string problem = transport().ProblemOf(peer);
+            string problem = problemOf(peer);
             return RpcResponse.None(problem.Length > 0 ? $"is not connected: {problem}" : "is not connected");
         }
 
