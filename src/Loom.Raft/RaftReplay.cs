@@ -166,6 +166,12 @@ internal sealed class RaftReplay(
     /// <exception cref="RaftException">CannotOpen: nothing is applied.</exception>
     public RaftSnapshot Capture()
     {
+        if (AppliedIndex == LastIndex)
+        {
+            // Damage may have ended the replay before the recorded hash. This state is then the most that is left.
+            applier.Expect(default, otherwise: "");
+        }
+
         IStateSnapshot state = applier.Capture()
             ?? throw RaftException.CannotOpen("The log holds no entry, so there is no state.");
         SnapshotManifest manifest = new(

@@ -114,7 +114,7 @@ internal sealed class DamagedRecordTests
 
     /// <summary>The member dies before its next checkpoint, and the compared value is damaged when it replays its log.</summary>
     [Test]
-    [Category(Tier.Full)]
+    [Category(Tier.Slow)]
     public async Task A_recovery_gives_up_the_write_that_needs_it_and_says_so()
     {
         string file = Records.Device.FileName + ".0";
