@@ -107,6 +107,8 @@ internal sealed class DamagedRecordTests
             store.Status.Warnings.Count == 0 && Records.BeginAddress >= Records.Device.PageBytes
         );
 
+        // Giving the space back ends with checkpoints. A close that waits too long for them keeps the directory locked.
+        await Wait.UntilAsync(() => !Records.WantsCheckpoint && Records.AwaitCheckpoint(untilTicks: 0));
         await store.DisposeAsync();
         store = await LoomStore.OpenAsync(options);
         Assert.That(await store.GetAsync<string>("damaged"), Is.EqualTo("new"));
