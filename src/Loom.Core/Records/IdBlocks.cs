@@ -36,6 +36,9 @@ internal sealed class IdBlocks
 
     public static bool IsCounter(ReadOnlySpan<byte> key) => key.StartsWith(RootBytes);
 
+    /// <summary>Returns the key of the counter with this name.</summary>
+    public static string KeyOf(string name) => Root + name;
+
     public static Task<long> NextAsync(ILoomStore store, string name, int size, CancellationToken ct)
     {
         Task<long> next = OfUsers.Of(store).TakeOrReserveAsync(store, name, size, ct);
@@ -71,7 +74,7 @@ internal sealed class IdBlocks
         // A transaction's function may ask for an id, so this write leaves the transaction. A run that is discarded
         // then leaves a gap, which does no harm.
         TransactionReads.Enter(null);
-        long last = await PlainRecords.IncrementAsync(Writer.Of(store), Root + name, size, ct).ConfigureAwait(false);
+        long last = await PlainRecords.IncrementAsync(Writer.Of(store), KeyOf(name), size, ct).ConfigureAwait(false);
         long first = last - size + 1;
         lock (gate)
         {

@@ -21,6 +21,9 @@ internal sealed record MapShape(ValueShape Key, SortedDictionary<int, ValueShape
     /// </summary>
     public string? Stamp { get; init; }
 
+    /// <summary>The keys of the table that this map is, or null if it is an ordinary map.</summary>
+    public TableShape? Table { get; init; }
+
     /// <summary>Parses a stored shape. It returns null if the bytes are none.</summary>
     public static MapShape? Read(ReadOnlySpan<byte> json)
     {

@@ -22,6 +22,8 @@ internal enum MapPart
 /// <code>
 /// NAME/r/ID                  a record; ID is its key as text
 /// NAME/.version              says whether a write must read the old record first
+/// NAME/.table                exists while the map is a table of EF Core; each write of its rows has a condition on it
+/// NAME/.seeds/ID             a row of such a table as HasData last gave it
 /// NAME/.updates/UPDATE       how far the call of UpdateInStepsAsync with this name has come
 /// NAME/.INDEX/.dropped       exists once a deployment has dropped that index
 /// NAME/~fill/SLOT/ID         a fill key, which only the store writes; its value is empty
@@ -61,6 +63,15 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     public KeyRange Whole => KeyRange.Prefix(Join("/"u8));
 
     public byte[] Version => Join("/.version"u8);
+
+    /// <summary>
+    /// The key that exists while the map is a table of EF Core. A transaction shows by a condition on this key that it
+    /// keeps the table's rules.
+    /// </summary>
+    public byte[] Table => Join("/.table"u8);
+
+    /// <summary>The rows of a table as <c>HasData</c> last gave them, each under its id.</summary>
+    public KeyRange Seeds => KeyRange.Prefix(Join("/.seeds/"u8));
 
     /// <summary>The states of all updates with a name.</summary>
     public KeyRange Updates => KeyRange.Prefix(Join(UpdatesMark));

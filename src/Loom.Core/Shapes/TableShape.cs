@@ -1,0 +1,25 @@
+namespace Loom.Core.Shapes;
+
+/// <summary>What the shape of a map says beyond its members, if the map is a table of Loom.EntityFrameworkCore.</summary>
+/// <remarks>
+/// Each member of a record is a column. The provider enforces the table's rules, so other writers must keep out.
+/// </remarks>
+/// <param name="Key">The columns of the primary key, in the order of the parts of a record's key.</param>
+internal sealed record TableShape(string[] Key)
+{
+    /// <summary>The foreign keys from this table to others.</summary>
+    public ReferenceShape[]? References { get; init; }
+
+    /// <summary>
+    /// The rules against which the stored rows have been checked, such as <c>Name is required</c>. A model that brings
+    /// another rule reads all rows once.
+    /// </summary>
+    public string[]? Checked { get; init; }
+}
+
+/// <summary>A foreign key. A row that has a null in one of its columns refers to no row.</summary>
+/// <param name="Name">The name of the constraint.</param>
+/// <param name="Columns">The columns in the table that has the foreign key.</param>
+/// <param name="Parent">The name of the table that it refers to. Its map is in the same database.</param>
+/// <param name="ParentColumns">The columns of that table: its primary key, or an alternate key.</param>
+internal sealed record ReferenceShape(string Name, string[] Columns, string Parent, string[] ParentColumns);
