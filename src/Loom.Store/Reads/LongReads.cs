@@ -25,6 +25,20 @@ internal static class LongReads
         _ = RunAsync(read);
     }
 
+    /// <summary>
+    /// Lets the reads that wait for a core go first. A read that may take seconds calls this now and then, on the thread
+    /// on which <see cref="Post"/> runs it.
+    /// </summary>
+    public static void Yield()
+    {
+        if (Volatile.Read(ref count) > 1)
+        {
+            Task turn = Cores.WaitAsync();
+            Cores.Release();
+            turn.GetAwaiter().GetResult();
+        }
+    }
+
     private static async Task RunAsync(Action read)
     {
         await Cores.WaitAsync().ConfigureAwait(false);

@@ -1,0 +1,92 @@
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Planning;
+using Loom.EntityFrameworkCore.Storage;
+
+namespace Loom.EntityFrameworkCore.Ado;
+
+/// <summary>Computes the rows of a query in batches, so that a result of any size needs little memory.</summary>
+/// <param name="open">Returns the tables at the query's revision.</param>
+/// <param name="query">Computes the rows from them.</param>
+/// <param name="limits">The limits. The timeout counts for each batch.</param>
+internal sealed class RowBatches(
+    Func<QueryMeter, RowView> open,
+    Func<RowView, IEnumerable<object?[]>> query,
+    CommandLimits limits
+) : IDisposable
+{
+    private const long MaxBatchBytes = 2 << 20;
+
+    private readonly QueryMeter meter = new(limits);
+    private IEnumerator<object?[]>? rows;
+    private long batchBytes;
+    private bool hasFailed;
+
+    /// <summary>Whether no batch follows the last one.</summary>
+    public bool HasEnded { get; private set; }
+
+    /// <summary>Returns the next rows, or none at the end.</summary>
+    public async ValueTask<List<object?[]>> NextAsync(Plan plan, CancellationToken ct)
+    {
+        if (HasEnded)
+        {
+            return [];
+        }
+
+        meter.Token = ct;
+        meter.RestartTimeout();
+        meter.Release(batchBytes);
+        hasFailed = true;
+
+        // Only the first batch can start again, so only that may try the caller's thread.
+        bool isFirst = rows is null;
+        List<object?[]> batch = isFirst
+            ? await MeteredWork.RunAsync(meter, First, plan.WasLong).ConfigureAwait(false)
+            : await MeteredWork.RunLongAsync(meter, Fill).ConfigureAwait(false);
+        hasFailed = false;
+        if (isFirst)
+        {
+            plan.WasLong = meter.WasLong;
+        }
+
+        return batch;
+    }
+
+    public void Dispose()
+    {
+        HasEnded = true;
+
+        // A cancelled call returns before the thread that reads the disk for it. That thread still uses the rows.
+        if (!hasFailed)
+        {
+            rows?.Dispose();
+        }
+
+        meter.Dispose();
+    }
+
+    private List<object?[]> First()
+    {
+        rows = query(open(meter)).GetEnumerator();
+        return Fill();
+    }
+
+    private List<object?[]> Fill()
+    {
+        List<object?[]> batch = [];
+        for (batchBytes = 0; batchBytes < Math.Min(MaxBatchBytes, limits.MaxBytes / 4); )
+        {
+            if (!rows!.MoveNext())
+            {
+                HasEnded = true;
+                break;
+            }
+
+            long bytes = Values.Weigh(rows.Current);
+            batchBytes += bytes;
+            meter.Hold(bytes);
+            batch.Add(rows.Current);
+        }
+
+        return batch;
+    }
+}

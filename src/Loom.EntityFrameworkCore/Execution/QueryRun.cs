@@ -1,0 +1,73 @@
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Storage;
+
+namespace Loom.EntityFrameworkCore.Execution;
+
+/// <summary>Computes one value from the present rows of a run.</summary>
+internal delegate object? Eval(QueryRun run);
+
+/// <summary>Gives the rows of a query or a subquery, each as the values of its columns.</summary>
+internal delegate IEnumerable<object?[]> Query(QueryRun run);
+
+/// <summary>Gives the rows of one table in a FROM clause, as its slot holds them.</summary>
+internal delegate IEnumerable<object> Source(QueryRun run);
+
+/// <summary>Moves the slots of a run from one row to the next. The elements themselves mean nothing.</summary>
+internal delegate IEnumerable<bool> Cursor(QueryRun run);
+
+/// <summary>The state of one execution of a plan. A plan has none, so that all contexts can share it.</summary>
+/// <remarks>
+/// Each table and each aggregate of the whole statement has a slot for its present row or value. So a subquery reads the
+/// rows of its outer query as it reads its own.
+/// </remarks>
+internal sealed class QueryRun(RowView view, object?[] arguments, int slots, int memos)
+{
+    public RowView View => view;
+
+    public QueryMeter Meter => view.Stored.Meter;
+
+    public object?[] Arguments => arguments;
+
+    public object?[] Slots { get; } = new object?[slots];
+
+    /// <summary>What is computed once for the whole run, such as the result of a subquery or a hash table.</summary>
+    public object?[] Memos { get; } = new object?[memos];
+
+    /// <summary>The time of the statement, which is the same for all its rows.</summary>
+    public DateTime Now { get; } = DateTime.UtcNow;
+
+    /// <summary>The ids of the only rows that an update or a delete may change, or null if it searches its table.</summary>
+    public IReadOnlyList<ReadOnlyMemory<byte>>? Targets { get; init; }
+
+    public object?[] Evaluate(Eval[] all)
+    {
+        object?[] values = new object?[all.Length];
+        for (int i = 0; i < values.Length; i++)
+        {
+            values[i] = all[i](this);
+        }
+
+        return values;
+    }
+
+    /// <summary>Returns the present rows of some slots, for an operator that comes back to them later.</summary>
+    public object?[] Save(int[] some)
+    {
+        object?[] saved = new object?[some.Length];
+        for (int i = 0; i < some.Length; i++)
+        {
+            saved[i] = Slots[some[i]];
+        }
+
+        return saved;
+    }
+
+    public void Restore(int[] some, object?[] saved)
+    {
+        Meter.Tick();
+        for (int i = 0; i < some.Length; i++)
+        {
+            Slots[some[i]] = saved[i];
+        }
+    }
+}

@@ -1,0 +1,120 @@
+using Loom.Core.Model;
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Tables;
+
+namespace Loom.EntityFrameworkCore.Execution;
+
+/// <summary>The ways to read a table other than a <see cref="Seek"/>.</summary>
+internal static class Sources
+{
+    /// <summary>The max memory of the parents that one join remembers.</summary>
+    private const long MaxRememberedBytes = 1 << 20;
+
+    /// <summary>Reads a source once into a hash table, and then returns the rows whose values equal those of the outer row.</summary>
+    /// <param name="all">All rows. They must not depend on an outer row.</param>
+    /// <param name="slot">Their slot.</param>
+    /// <param name="own">The values of such a row.</param>
+    /// <param name="outer">The values of the outer row.</param>
+    /// <param name="memo">The memo for the hash table.</param>
+    public static Source Hashed(Source all, int slot, Eval[] own, Eval[] outer, int memo)
+    {
+        return run =>
+            ((Dictionary<object, List<object>>)(run.Memos[memo] ??= Build(run))).GetValueOrDefault(run.Evaluate(outer))
+            ?? [];
+
+        Dictionary<object, List<object>> Build(QueryRun run)
+        {
+            Dictionary<object, List<object>> table = new(ValueEquality.Instance);
+            foreach (object row in all(run))
+            {
+                run.Slots[slot] = row;
+                object?[] key = run.Evaluate(own);
+                if (!table.TryGetValue(key, out List<object>? rows))
+                {
+                    run.Meter.Hold(128 + Values.Weigh(key));
+                    table[key] = rows = [];
+                }
+
+                run.Meter.Hold(16 + Values.Weigh(row));
+                rows.Add(row);
+            }
+
+            return table;
+        }
+    }
+
+    /// <summary>Remembers the first rows that a seek by a whole unique key has found, because many rows have the same parent.</summary>
+    public static Source Remembered(Seek seek, int memo) =>
+        run =>
+        {
+            Found found = (Found)(run.Memos[memo] ??= new Found());
+            object?[] key = run.Evaluate(seek.Equal);
+            if (found.Rows.TryGetValue(key, out object[]? rows))
+            {
+                return rows;
+            }
+
+            if (found.Bytes > MaxRememberedBytes)
+            {
+                return seek.Rows(run);
+            }
+
+            rows = [.. seek.Rows(run)];
+            long bytes = Values.Weigh(key) + Values.Weigh(rows);
+            run.Meter.Hold(bytes);
+            found.Bytes += bytes;
+            return found.Rows[key] = rows;
+        };
+
+    /// <summary>Reads the <see cref="QueryRun.Targets"/> that still exist.</summary>
+    public static Source Targets(Table table) =>
+        run => run.Targets!.Select(id => run.View.Get(table, id)).OfType<object>();
+
+    /// <summary>Reads a JSON array as a table.</summary>
+    public static Source Elements(Eval json) =>
+        run =>
+            JsonPaths
+                .Elements(JsonPaths.Parse(json(run)))
+                .Select(static (value, index) => new ArrayElement(index, value));
+
+    /// <summary>Returns each row once.</summary>
+    public static IEnumerable<object?[]> Distinct(QueryRun run, IEnumerable<object?[]> rows)
+    {
+        using Holding memory = new(run.Meter);
+        HashSet<object?> seen = new(ValueEquality.Instance);
+        foreach (object?[] row in rows.Where(seen.Add))
+        {
+            memory.Add(32 + Values.Weigh(row));
+            yield return row;
+        }
+    }
+
+    /// <summary>Returns each row once that the other rows have too, or that they lack.</summary>
+    public static IEnumerable<object?[]> Compared(QueryRun run, Query rows, Query others, bool isShared)
+    {
+        using Holding memory = new(run.Meter);
+        HashSet<object?> set = new(ValueEquality.Instance);
+        foreach (object?[] row in others(run).Where(set.Add))
+        {
+            memory.Add(32 + Values.Weigh(row));
+        }
+
+        foreach (object?[] row in Distinct(run, rows(run).Where(one => set.Contains(one) == isShared)))
+        {
+            yield return row;
+        }
+    }
+
+    private sealed class Found
+    {
+        public Dictionary<object, object[]> Rows { get; } = new(ValueEquality.Instance);
+
+        public long Bytes { get; set; }
+    }
+}
+
+/// <summary>An element of a JSON array, as the row of a table.</summary>
+internal sealed record ArrayElement(int Index, Scalar Json) : IHasWeight
+{
+    public long Bytes => 64 + Json.Length;
+}

@@ -1,0 +1,97 @@
+using System.Linq.Expressions;
+using Loom.EntityFrameworkCore.Execution;
+using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
+using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
+
+namespace Loom.EntityFrameworkCore.Planning;
+
+/// <summary>The plan of a query, an update or a delete. EF Core caches it, and any number of threads may run it.</summary>
+internal sealed class Plan
+{
+    /// <summary>The tag of an update or a delete that may commit its rows in several steps.</summary>
+    public const string InStepsTag = "Loom: in steps";
+
+    private readonly Query query;
+    private readonly int slots;
+    private readonly int memos;
+
+    /// <param name="statement">EF Core's finished tree.</param>
+    public Plan(Expression statement)
+    {
+        (
+            TableExpression? target,
+            SelectExpression select,
+            IReadOnlyList<ColumnValueSetter>? setters,
+            ISet<string> tags
+        ) = statement switch
+        {
+            UpdateExpression update => (update.Table, update.SelectExpression, update.ColumnValueSetters, update.Tags),
+            DeleteExpression delete => (delete.Table, delete.SelectExpression, null, delete.Tags),
+            _ => (
+                (TableExpression?)null,
+                (SelectExpression)statement,
+                (IReadOnlyList<ColumnValueSetter>?)null,
+                ((SelectExpression)statement).Tags
+            ),
+        };
+        PlanContext context = new() { TargetAlias = target?.Alias };
+        query = SelectPlanner.Plan(context, select, outer: null, project: target is null ? null : ProjectTarget);
+        slots = context.Slots;
+        memos = context.Memos;
+        Parameters = [.. context.Parameters];
+        Text = context.Text;
+        Names = [.. select.Projection.Select(one => one.Alias)];
+        Types =
+        [
+            .. select.Projection.Select(one =>
+                one.Expression.TypeMapping is { } mapping ? Model.Values.StoredTypeOf(mapping) : one.Type
+            ),
+        ];
+        Target = target is null ? null : Table.Of(target.Table);
+        Setters = setters?.Select(one => Target![one.Column.Name]).ToArray();
+        ReadsOneRow = context.ReadsOneRow is [true];
+        MayRepeatTarget = select.Tables.Count > 1;
+        RunsInSteps = tags.Contains(InStepsTag);
+
+        Eval[] ProjectTarget(Scope scope)
+        {
+            int slot = scope.Find(target.Alias).Slot;
+            return [run => run.Slots[slot], .. scope.Plan(setters?.Select(one => one.Value) ?? [])];
+        }
+    }
+
+    public SqlParameterExpression[] Parameters { get; }
+
+    /// <summary>The plan for people, as comments of SQL.</summary>
+    public string Text { get; }
+
+    /// <summary>The names of a query's columns.</summary>
+    public string[] Names { get; }
+
+    public Type[] Types { get; }
+
+    /// <summary>The table that it changes, or null for a query.</summary>
+    public Table? Target { get; }
+
+    /// <summary>The columns that an update sets, or null for a delete.</summary>
+    public Column[]? Setters { get; }
+
+    /// <summary>Whether all that it reads is one row, by its primary key.</summary>
+    public bool ReadsOneRow { get; }
+
+    /// <summary>Whether a join may give a row of the target more than once.</summary>
+    public bool MayRepeatTarget { get; }
+
+    public bool RunsInSteps { get; }
+
+    /// <summary>Whether its last run was too long for a thread of the pool, so that the next starts on another at once.</summary>
+    public bool WasLong { get; set; }
+
+    /// <summary>Runs the plan. For an update or a delete, a row is the target's <see cref="TableRow"/> and then the values of the setters.</summary>
+    public IEnumerable<object?[]> Rows(
+        RowView view,
+        object?[] arguments,
+        IReadOnlyList<ReadOnlyMemory<byte>>? targets = null
+    ) => query(new(view, arguments, slots, memos) { Targets = targets });
+}

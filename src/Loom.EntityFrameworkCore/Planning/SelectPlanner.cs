@@ -1,0 +1,108 @@
+using Loom.EntityFrameworkCore.Execution;
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Tables;
+using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
+
+namespace Loom.EntityFrameworkCore.Planning;
+
+/// <summary>Plans one SELECT: its joins, and then its groups, row numbers, DISTINCT, order and page.</summary>
+internal static class SelectPlanner
+{
+    /// <param name="plan">The statement.</param>
+    /// <param name="select">The SELECT.</param>
+    /// <param name="outer">The SELECT around it, or null.</param>
+    /// <param name="pushed">Conditions of an outer join that hold for each row which is wanted of this SELECT.</param>
+    /// <param name="project">Plans the values of a row, if they are not those of the SELECT.</param>
+    public static Query Plan(
+        PlanContext plan,
+        SelectExpression select,
+        Scope? outer,
+        IReadOnlyList<SqlExpression>? pushed = null,
+        Func<Scope, Eval[]>? project = null
+    )
+    {
+        Scope scope = new(plan, outer, select);
+        OrderingExpression[] orderings =
+        [
+            .. select.Orderings.Where(one => one.Expression is not (SqlConstantExpression or SqlParameterExpression)),
+        ];
+        JoinPlanner joins = new(scope, pushed ?? [], select.GroupBy.Count == 0 ? orderings.FirstOrDefault() : null);
+        Cursor rows = joins.Plan();
+
+        // These add the aggregates and the row numbers, so they come before the operators that keep whole rows.
+        Eval[] projection = project?.Invoke(scope) ?? scope.Plan(select.Projection.Select(one => one.Expression));
+        Eval[] groupKeys = scope.Plan(select.GroupBy);
+        Eval[] sortKeys = scope.Plan(orderings.Select(one => one.Expression));
+        Func<QueryRun, bool>? having = scope.PlanTest(select.Having is null ? [] : [select.Having]);
+        Func<QueryRun, int>? limit = CountOf(scope, select.Limit);
+        Func<QueryRun, int>? offset = CountOf(scope, select.Offset);
+        int[] slots = scope.Slots;
+
+        if (groupKeys.Length > 0 || scope.Aggregates.Count > 0)
+        {
+            rows = Grouped(scope, rows, groupKeys, mayCount: pushed is null or []);
+        }
+
+        rows = JoinPlanner.Filtered(rows, having);
+        foreach (Numbering numbering in scope.Numberings)
+        {
+            Cursor unnumbered = rows;
+            rows = run => numbering.Rows(run, unnumbered, slots);
+        }
+
+        if (select.IsDistinct)
+        {
+            Cursor all = rows;
+            rows = run =>
+                Sources.Distinct(run, all(run).Select(_ => run.Evaluate(projection))).Select(static _ => true);
+        }
+
+        if (sortKeys.Length > 0)
+        {
+            plan.Explain(
+                scope,
+                joins.IsSorted ? "Sort only the rows that tie, because they are read in order"
+                    : limit is null ? "Sort all rows"
+                    : "Keep the first rows of the order"
+            );
+            rows = new Sorting(rows, slots, sortKeys, Array.ConvertAll(orderings, one => one.IsAscending))
+            {
+                Wanted = limit is null ? null : run => (long)limit(run) + (offset?.Invoke(run) ?? 0),
+                IsPresorted = joins.IsSorted,
+            }.Rows;
+        }
+
+        return run =>
+        {
+            IEnumerable<bool> page = offset is null ? rows(run) : rows(run).Skip(offset(run));
+            return (limit is null ? page : page.Take(limit(run))).Select(_ => run.Evaluate(projection));
+        };
+    }
+
+    private static Func<QueryRun, int>? CountOf(Scope scope, SqlExpression? count)
+    {
+        Eval? value = count is null ? null : scope.Plan(count);
+        return value is null ? null : run => (int)Math.Clamp(Values.AsLong(value(run) ?? 0), 0, int.MaxValue);
+    }
+
+    private static Cursor Grouped(Scope scope, Cursor rows, Eval[] keys, bool mayCount)
+    {
+        Cursor groups = new Grouping(rows, scope.Slots, keys, [.. scope.Aggregates]).Rows;
+        if (
+            !mayCount
+            || scope
+                is not {
+                    Select: { Tables: [TableExpression only], Predicate: null, GroupBy: [] },
+                    Aggregates: [{ Argument: null } count]
+                }
+        )
+        {
+            scope.Context.Explain(scope, keys.Length > 0 ? "Group the rows" : "Fold the rows into one");
+            return groups;
+        }
+
+        Table table = Table.Of(only.Table);
+        scope.Context.Explain(scope, "Count the keys instead of reading the rows");
+        return run => (run.Slots[count.Slot] = run.View.TryCount(table)) is null ? groups(run) : [true];
+    }
+}

@@ -1,0 +1,135 @@
+using Loom.Core.Model;
+using Loom.Core.Records;
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Update;
+
+namespace Loom.EntityFrameworkCore.Saving;
+
+/// <summary>The generated numbers of one <c>SaveChanges</c>.</summary>
+/// <remarks>
+/// Each call draws its own from the cluster's counters, and keeps none for later. So ids rise with time on all servers, and
+/// code may sort by them to find the newest row.
+/// </remarks>
+internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
+{
+    private readonly Dictionary<string, (long Next, long Last)> blocks = [];
+
+    /// <summary>Draws the numbers for all new rows at the same time, so that they cost one round trip.</summary>
+    public async Task ReserveAsync(IEnumerable<IUpdateEntry> entries)
+    {
+        IEnumerable<Column> needs =
+            from entry in entries
+            where entry.EntityState == EntityState.Added && !entry.EntityType.IsMappedToJson()
+            from mapping in entry.EntityType.GetTableMappings()
+            from column in Table.Of(mapping.Table).Columns
+            where
+                column.Default.Kind == DefaultKind.Counter
+                && column.Source.FindColumnMapping(entry.EntityType) is { } own
+                && entry.IsStoreGenerated(own.Property)
+            select column;
+        IGrouping<string, Column>[] counters = [.. needs.GroupBy(NameOf)];
+        (long, long)[] drawn = await Task.WhenAll(
+                counters.Select(counter => DrawAsync(counter.First(), counter.Count()))
+            )
+            .ConfigureAwait(false);
+        for (int i = 0; i < counters.Length; i++)
+        {
+            blocks[counters[i].Key] = drawn[i];
+        }
+    }
+
+    public async ValueTask<long> NextAsync(Column column)
+    {
+        string name = NameOf(column);
+        if (!blocks.TryGetValue(name, out (long Next, long Last) block) || block.Next > block.Last)
+        {
+            block = await DrawAsync(column, 1).ConfigureAwait(false);
+        }
+
+        blocks[name] = block with { Next = block.Next + 1 };
+        return column.Default.Sequence is { } sequence
+            ? checked(sequence.StartValue + ((block.Next - 1) * sequence.IncrementBy))
+            : block.Next;
+    }
+
+    /// <summary>Returns the columns that share a counter. Those are several if each type of a hierarchy has a table with all its columns.</summary>
+    private static Column[] SharersOf(Column column)
+    {
+        IProperty property = column.Source.PropertyMappings[0].Property;
+        return
+            property.IsPrimaryKey()
+            && property.DeclaringType.GetMappingStrategy() == RelationalAnnotationNames.TpcMappingStrategy
+            ?
+            [
+                .. property
+                    .GetTableColumnMappings()
+                    .Select(one => Table.Of(one.Column.Table)[one.Column.Name])
+                    .Distinct()
+                    .OrderBy(one => one.ToString(), StringComparer.Ordinal),
+            ]
+            : [column];
+    }
+
+    private string NameOf(Column column)
+    {
+        Column first = SharersOf(column)[0];
+        return column.Default.Sequence is { } sequence
+            ? $"{database.Name}/.sequences/{sequence.Name}"
+            : $"{database.Name}/{Table.Of(first.Source.Table).Name}/{first.Name}";
+    }
+
+    /// <summary>Draws numbers above the counter and above the highest key, so that rows with given ids need no setval.</summary>
+    private async Task<(long First, long Last)> DrawAsync(Column column, int count)
+    {
+        string key = IdBlocks.KeyOf(NameOf(column));
+        for (long step = count; ; )
+        {
+            Transaction add = new(
+                [],
+                [new PutOperation(KeyText.Bytes(key), StoredNumber.Write(step)) { Adds = true }],
+                []
+            );
+            TransactionResult drawn;
+            try
+            {
+                drawn = await database.Store.TransactAsync(add, null, limits.Token).ConfigureAwait(false);
+            }
+            catch (LoomException unknown) when (unknown.Outcome == WriteOutcome.Unknown)
+            {
+                throw new LoomDbException(
+                    LoomSqlStates.CannotConnectNow,
+                    "The cluster has given no ids for the new rows in time. Nothing was applied. Try again.",
+                    unknown
+                );
+            }
+
+            // Later rows have higher ids from this counter, so the rows are read at the revision that has raised it.
+            using QueryMeter meter = new(limits);
+            long highest = await MeteredWork
+                .RunAsync(meter, () => HighestOf(column, new(database, drawn.Revision, meter)))
+                .ConfigureAwait(false);
+            if (highest <= drawn.Counter - count)
+            {
+                return (drawn.Counter - count + 1, drawn.Counter);
+            }
+
+            step = Math.Max(0, highest - drawn.Counter) + count;
+        }
+    }
+
+    private static long HighestOf(Column column, Snapshot stored) =>
+        column.Default.Sequence is not null
+            ? 0
+            : SharersOf(column)
+                .Max(one =>
+                    Table.Of(one.Source.Table).FindIndexOn([one]) is { } index
+                    && stored.Scan(index, PositionRange.All, isDescending: true, log: null).FirstOrDefault().Row?[one]
+                        is { } highest
+                        ? Values.AsLong(highest)
+                        : 0
+                );
+}

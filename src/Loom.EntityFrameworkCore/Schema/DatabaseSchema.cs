@@ -1,0 +1,174 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using Loom.Core.Model;
+using Loom.Core.Records;
+using Loom.Core.Transactions;
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
+using Loom.EntityFrameworkCore.Transactions;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Metadata;
+
+namespace Loom.EntityFrameworkCore.Schema;
+
+/// <summary>Takes the place of migrations: it checks a model against the stored tables, and adds what those lack.</summary>
+/// <remarks>A process does that once for each model, before the model's first query or write. Safe from any thread.</remarks>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no handle.")]
+internal sealed class DatabaseSchema(LoomDatabase database)
+{
+    private static readonly ConditionalWeakTable<LoomDatabase, DatabaseSchema> All = [];
+
+    private readonly ConditionalWeakTable<IModel, object> defined = [];
+    private readonly SemaphoreSlim turn = new(1);
+
+    private ILoomStore Store => database.Store;
+
+    public static DatabaseSchema Of(LoomDatabase database) => All.GetValue(database, static one => new(one));
+
+    public bool IsDefined(IModel model) => defined.TryGetValue(model, out _);
+
+    /// <summary>Returns whether the database has a table.</summary>
+    public async Task<bool> ExistsAsync(CancellationToken ct) =>
+        (
+            await Store
+                .RangeAsync(StoredShape.Query(database.Keys), ReadConsistency.Linearizable, ct)
+                .ConfigureAwait(false)
+        ).KeyValues.Any(IsTable);
+
+    /// <summary>Defines the tables of a context's model.</summary>
+    /// <param name="context">The context.</param>
+    /// <param name="mode">How much to do.</param>
+    /// <param name="limits">The limits for each wait.</param>
+    /// <returns>Whether this call has created a table.</returns>
+    public async Task<bool> DefineAsync(DbContext context, DefineMode mode, CommandLimits limits)
+    {
+        TransactionReads.Enter(null);
+        await Store.WaitUntilOpenAsync(limits.Token).ConfigureAwait(false);
+        if (!await turn.WaitAsync(limits.Timeout, limits.Token).ConfigureAwait(false))
+        {
+            throw new LoomDbException(
+                LoomSqlStates.LockNotAvailable,
+                "Another call still checks the stored tables against the model. Nothing was applied. Try again. To do that work before the first request, call Database.MigrateAsync() at the start."
+            );
+        }
+
+        try
+        {
+            if (mode == DefineMode.IfUnknown && IsDefined(context.Model))
+            {
+                return false;
+            }
+
+            bool hasCreated = await DefineNowAsync(context, mode, limits).ConfigureAwait(false);
+            defined.AddOrUpdate(context.Model, this);
+            return hasCreated;
+        }
+        finally
+        {
+            turn.Release();
+        }
+    }
+
+    /// <summary>Deletes all tables with their rows, indexes and counters. Other keys under the database's name stay.</summary>
+    public async Task DeleteAsync(CancellationToken ct)
+    {
+        defined.Clear();
+        RangeResult shapes = await Store
+            .RangeAsync(StoredShape.Query(database.Keys), ReadConsistency.Linearizable, ct)
+            .ConfigureAwait(false);
+        await Task.WhenAll(
+                shapes.KeyValues.Where(IsTable).Select(shape => DeleteTableAsync(new(shape.Key), shape.Value, ct))
+            )
+            .ConfigureAwait(false);
+        await Store.DeleteAsync(KeyRange.Prefix(IdBlocks.KeyOf(database.Name + "/")), ct).ConfigureAwait(false);
+    }
+
+    private static bool IsTable(KeyValue shape) => Core.Shapes.MapShape.Read(shape.Value.Span)?.Table is not null;
+
+    /// <summary>The shape goes last, so that a delete which has stopped halfway can be repeated.</summary>
+    private async Task DeleteTableAsync(MapKeys map, ReadOnlyMemory<byte> shape, CancellationToken ct)
+    {
+        const int StepKeys = 5000;
+        StoredIndex[] indexes = StoredIndex.ReadAll(
+            await Store.RangeAsync(StoredIndex.Query(map.Records), ReadConsistency.Local, ct).ConfigureAwait(false)
+        );
+        if (indexes.Length > 0)
+        {
+            await Store
+                .TransactAsync(
+                    new([], [.. indexes.Select(one => IndexOperation.Of(IndexAction.Drop, map, one.Id))], []),
+                    null,
+                    ct
+                )
+                .ConfigureAwait(false);
+        }
+
+        // This condition always holds. It shows the store that the table's owner deletes the rows.
+        Compare owns = new(KeyRange.Single(map.Table), CompareTarget.Mod, CompareOperator.Greater, -1);
+        RangeQuery first = new(map.Whole)
+        {
+            Limit = StepKeys,
+            KeysOnly = true,
+            SkipsCount = true,
+        };
+        while (
+            (await Store.RangeAsync(first, ReadConsistency.Local, ct).ConfigureAwait(false)).KeyValues is [.., var last]
+        )
+        {
+            DeleteOperation step = new(map.Whole with { End = (byte[])[.. last.Key.Span, 0] });
+            await Store.TransactAsync(new([owns], [step], []), null, ct).ConfigureAwait(false);
+        }
+
+        await Store.TransactAsync(StoredShape.Replace(map, shape, default), null, ct).ConfigureAwait(false);
+    }
+
+    private async Task<bool> DefineNowAsync(DbContext context, DefineMode mode, CommandLimits limits)
+    {
+        TableDefinition[] tables = Array.ConvertAll(Table.AllOf(context.Model), table => new TableDefinition(
+            database,
+            table,
+            limits
+        ));
+        await Store.ReadBarrierAsync(limits.Token).ConfigureAwait(false);
+        List<string> reasons = [];
+        foreach (TableDefinition table in tables)
+        {
+            await table.ReadAsync().ConfigureAwait(false);
+            reasons.AddRange(await table.CheckAsync().ConfigureAwait(false));
+        }
+
+        if (reasons.Count > 0)
+        {
+            throw TableDefinition.Mismatch(reasons);
+        }
+
+        await Task.WhenAll(tables.Where(table => !table.IsDefined).Select(table => table.ApplyAsync()))
+            .ConfigureAwait(false);
+        if (mode != DefineMode.Migrate && Array.TrueForAll(tables, table => table.Exists))
+        {
+            return false;
+        }
+
+        Seeding seeding = new(
+            Array.ConvertAll(tables, table => table.Table),
+            Seeding.SeedsOf(context),
+            updatesExisting: mode == DefineMode.Migrate
+        );
+        return await new Committer(database, seeding, limits) { Creates = () => seeding.Marks }
+                .CommitAsync()
+                .ConfigureAwait(false) > 0;
+    }
+}
+
+internal enum DefineMode
+{
+    /// <summary>Does nothing if this process has defined the model before.</summary>
+    IfUnknown,
+
+    /// <summary>Checks the store again, and creates what is missing.</summary>
+    Create,
+
+    /// <summary>Also brings the rows of <c>HasData</c> up to date.</summary>
+    Migrate,
+}

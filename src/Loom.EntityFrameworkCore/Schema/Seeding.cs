@@ -1,0 +1,159 @@
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
+using Loom.EntityFrameworkCore.Writes;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Migrations;
+using Microsoft.EntityFrameworkCore.Migrations.Operations;
+
+namespace Loom.EntityFrameworkCore.Schema;
+
+/// <summary>Creates tables, together with their rows of <c>HasData</c>, in one commit.</summary>
+/// <remarks>
+/// Each such row is also kept as it was given. So <c>Migrate</c> can add the rows that a later model brings, and change the
+/// columns that it changes, without undoing what the application has changed or deleted.
+/// </remarks>
+/// <param name="tables">All tables of the model.</param>
+/// <param name="seeds">Their rows of <c>HasData</c>, with the columns that those give.</param>
+/// <param name="updatesExisting">Whether tables that exist get new and changed rows too.</param>
+internal sealed class Seeding(
+    Table[] tables,
+    List<(Table Table, Dictionary<Column, object?> Values)> seeds,
+    bool updatesExisting
+) : Statement
+{
+    private List<PutOperation> marks = [];
+    private List<Compare> conditions = [];
+
+    /// <summary>The replica must know each table that another server has created.</summary>
+    public override bool Searches => true;
+
+    /// <summary>The writes of the last run beside its rows, with their conditions.</summary>
+    public Transaction Marks => new(conditions, marks, []);
+
+    /// <summary>Only the model that EF Core builds for migrations has the rows of <c>HasData</c>.</summary>
+    public static List<(Table Table, Dictionary<Column, object?> Values)> SeedsOf(DbContext context)
+    {
+        IModel design = context.GetService<IDesignTimeModel>().Model;
+        List<(Table, Dictionary<Column, object?>)> seeds = [];
+        if (!design.GetEntityTypes().Any(one => one.GetSeedData().Any()))
+        {
+            return seeds;
+        }
+
+        foreach (
+            InsertDataOperation insert in context
+                .GetService<IMigrationsModelDiffer>()
+                .GetDifferences(null, design.GetRelationalModel())
+                .OfType<InsertDataOperation>()
+        )
+        {
+            Table table = Table.Of(context.Model.GetRelationalModel().FindTable(insert.Table, insert.Schema)!);
+            for (int row = 0; row < insert.Values.GetLength(0); row++)
+            {
+                seeds.Add(
+                    (
+                        table,
+                        insert
+                            .Columns.Index()
+                            .ToDictionary(
+                                one => table[one.Item],
+                                one => Values.ToStored(null, insert.Values[row, one.Index])
+                            )
+                    )
+                );
+            }
+        }
+
+        return seeds;
+    }
+
+    /// <returns>The number of tables that it creates.</returns>
+    public override int Run(Workspace workspace)
+    {
+        marks = [];
+        conditions = [];
+        LoomDatabase database = workspace.Stored.Database;
+        HashSet<Table> created = [];
+        foreach (Table table in tables)
+        {
+            byte[] key = database.MapOf(table).Table;
+            if (Read(workspace, key) is null)
+            {
+                created.Add(table);
+                marks.Add(new(key, default));
+            }
+        }
+
+        foreach (
+            (Table table, Dictionary<Column, object?> values) in seeds.Where(one =>
+                updatesExisting || created.Contains(one.Table)
+            )
+        )
+        {
+            Seed(workspace, table, values);
+        }
+
+        workspace.Settle();
+        return created.Count;
+    }
+
+    private void Seed(Workspace workspace, Table table, Dictionary<Column, object?> given)
+    {
+        TableRow seed = TableRow.Create(
+            table,
+            table.Columns.ToDictionary(
+                one => one,
+                one => given.TryGetValue(one, out object? value) ? value : one.Missing
+            )
+        );
+        byte[] key = [.. workspace.Stored.Database.MapOf(table).Seeds.Start.Span, .. seed.Id.Span];
+        TableRow? before = workspace.Stored.Read(new(KeyRange.Single(key))).KeyValues is [var kept]
+            ? new(table, seed.Id, kept.Value, 0)
+            : null;
+        Column[] changed = [.. given.Keys.Where(one => before is null || !ValueEquality.Same(before[one], seed[one]))];
+        if (changed.Length == 0)
+        {
+            return;
+        }
+
+        marks.Add(new(key, seed.Json));
+        TableRow? present = workspace.Get(table, seed.Id);
+        if (before is null && present is null)
+        {
+            workspace.Insert(
+                TableRow.Create(
+                    table,
+                    table.Columns.ToDictionary(
+                        one => one,
+                        one => given.TryGetValue(one, out object? value) ? value : GeneratedFor(one)
+                    )
+                ),
+                hasNewId: true
+            );
+        }
+        else if (before is not null && present is not null)
+        {
+            _ = workspace.Update(
+                present,
+                changed
+                    .Where(one => ValueEquality.Same(present[one], before[one]))
+                    .ToDictionary(one => one, one => seed[one])
+            );
+        }
+    }
+
+    private static object? GeneratedFor(Column column) =>
+        column.Default.Kind == DefaultKind.Counter ? column.Missing : column.Default.Next(column.Type);
+
+    private KeyValue? Read(Workspace workspace, byte[] key)
+    {
+        KeyValue? pair = workspace.Stored.Read(new(KeyRange.Single(key))).KeyValues is [var only] ? only : null;
+        conditions.Add(
+            new(KeyRange.Single(key), CompareTarget.Mod, CompareOperator.Equal, pair?.ModRevision.Number ?? 0)
+        );
+        return pair;
+    }
+}

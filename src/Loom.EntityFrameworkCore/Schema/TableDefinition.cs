@@ -1,0 +1,192 @@
+using System.Diagnostics;
+using Loom.Core.Model;
+using Loom.Core.Records;
+using Loom.Core.Shapes;
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
+
+namespace Loom.EntityFrameworkCore.Schema;
+
+/// <summary>Brings the shape and the indexes of one map in line with a table of the model. Any number of servers may do so at once.</summary>
+internal sealed class TableDefinition(LoomDatabase database, Table table, CommandLimits limits)
+{
+    private readonly MapKeys map = database.MapOf(table);
+    private readonly MapShape own = TableShapes.Describe(table);
+    private ReadOnlyMemory<byte> storedBytes;
+    private MapShape? stored;
+    private StoredIndex[] indexes = [];
+    private Revision revision;
+    private bool hasRows;
+
+    public Table Table => table;
+
+    /// <summary>Whether the table has been created, with the rows of <c>HasData</c>.</summary>
+    public bool Exists { get; private set; }
+
+    /// <summary>Whether the map has the shape and all indexes that the model needs.</summary>
+    public bool IsDefined =>
+        TableShapes.Merge(own, stored) is null
+        && !Missing.Any()
+        && Unique.All(one => one is { IsBuilt: true, Duplicates: 0 });
+
+    private IEnumerable<TableIndex> Missing =>
+        table.Indexes.Where(index => !index.IsKey && !indexes.Any(one => one.Id == index.Id));
+
+    private IEnumerable<StoredIndex> Unique =>
+        indexes.Where(one => one.Definition.IsUnique && table.Indexes.Any(index => index.Id == one.Id));
+
+    public static LoomDbException Mismatch(IEnumerable<string> reasons) =>
+        new(
+            LoomSqlStates.InvalidTableDefinition,
+            $"The model does not fit the stored tables. No row was changed.\n{string.Join('\n', reasons.Take(20))}"
+        );
+
+    /// <summary>Reads what the local replica has of the map.</summary>
+    public async Task ReadAsync()
+    {
+        RangeQuery[] queries =
+        [
+            StoredShape.Query(map.Records),
+            StoredIndex.Query(map.Records),
+            new(map.Records)
+            {
+                Limit = 1,
+                KeysOnly = true,
+                SkipsCount = true,
+            },
+            new(KeyRange.Single(map.Table)),
+        ];
+        RangeResult[] read = await RangeBatch
+            .ReadAsync(database.Store, queries, ReadConsistency.Local, limits.Token)
+            .ConfigureAwait(false);
+        storedBytes = read[0].KeyValues is [var only] ? only.Value : default;
+        stored = storedBytes.IsEmpty
+            ? null
+            : MapShape.Read(storedBytes.Span) ?? throw ShapeErrors.Unreadable($"{database.Name}/{table.Name}");
+        indexes = StoredIndex.ReadAll(read[1]);
+        hasRows = read[2].KeyValues.Count > 0;
+        Exists = read[3].KeyValues.Count > 0;
+        revision = read[2].Revision;
+    }
+
+    /// <summary>Returns the reasons why the model must not use the map. For a new rule, it reads all rows.</summary>
+    public async Task<List<string>> CheckAsync()
+    {
+        if (stored is { Table: null } || (stored is null && hasRows && !Exists))
+        {
+            return
+            [
+                $"The map {database.Name}/{table.Name} belongs to a LoomMap, and is no table. Give the database another name in UseLoom, or the table another with ToTable.",
+            ];
+        }
+
+        List<string> reasons = stored is null ? [] : [.. TableShapes.Refusals(table, own, stored)];
+        RowRule[] rules = [.. RowRule.AllOf(table).ExceptBy(stored?.Table!.Checked ?? [], rule => rule.Name)];
+        if (reasons.Count > 0 || rules.Length == 0 || !hasRows)
+        {
+            return reasons;
+        }
+
+        // The time of this scan is bounded by the table, and a server cannot start without it.
+        using QueryMeter meter = new(limits with { Timeout = CommandLimits.TimeoutOf(0) });
+        return await MeteredWork
+            .RunAsync(meter, () => FindBroken(rules, new(new(database, revision, meter), Changes.None)))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Defines the missing indexes, waits for the unique ones, and adds the model to the stored shape.</summary>
+    public async Task ApplyAsync()
+    {
+        const int MaxRaces = 32;
+        IndexOperation[] missing = [.. Missing.Select(index => IndexOperation.Define(map, index.Definition!))];
+        if (missing.Length > 0)
+        {
+            await ChangeAsync(new([], missing, [])).ConfigureAwait(false);
+        }
+
+        await AwaitUniqueIndexesAsync().ConfigureAwait(false);
+        for (int races = 0; TableShapes.Merge(own, stored) is { } next; races++)
+        {
+            // The change does nothing if another model came first, and then this one is compared with that.
+            if (races > 0 && await CheckAsync().ConfigureAwait(false) is [_, ..] reasons)
+            {
+                throw Mismatch(reasons);
+            }
+
+            await ChangeAsync(
+                    races < MaxRaces ? StoredShape.Replace(map, storedBytes, next.Write()) : throw DbErrors.Changed()
+                )
+                .ConfigureAwait(false);
+        }
+    }
+
+    private List<string> FindBroken(RowRule[] rules, RowView view)
+    {
+        long[] counts = new long[rules.Length];
+        foreach (TableRow row in view.Scan(table.Key, PositionRange.All))
+        {
+            for (int i = 0; i < rules.Length; i++)
+            {
+                counts[i] += rules[i].Holds(row, view) ? 0 : 1;
+            }
+        }
+
+        return
+        [
+            .. rules
+                .Index()
+                .Where(one => counts[one.Index] > 0)
+                .Select(one =>
+                    $"{counts[one.Index]} rows of {table} break the new rule that {one.Item.Name}. Change or delete them with the present release, and then deploy this one."
+                ),
+        ];
+    }
+
+    /// <summary>Each change may be repeated, so an unknown outcome is only a reason to try again.</summary>
+    private async Task ChangeAsync(Transaction change)
+    {
+        try
+        {
+            await database.Store.TransactAsync(change, null, limits.Token).ConfigureAwait(false);
+        }
+        catch (LoomException unknown) when (unknown.Outcome == WriteOutcome.Unknown)
+        {
+            throw new LoomDbException(
+                LoomSqlStates.CannotConnectNow,
+                $"The cluster has not defined the table {table} in time. No row was changed. Try again.",
+                unknown
+            );
+        }
+
+        await ReadAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>No write can take a value in a unique index until that is built. Queries do not wait for an index, but scan.</summary>
+    private async Task AwaitUniqueIndexesAsync()
+    {
+        long startedAt = Stopwatch.GetTimestamp();
+        while (Unique.FirstOrDefault(one => !one.IsBuilt) is { } unbuilt)
+        {
+            if (unbuilt.Problem is not null || Stopwatch.GetElapsedTime(startedAt) > limits.Timeout)
+            {
+                throw new LoomDbException(
+                    LoomSqlStates.LockNotAvailable,
+                    $"The unique index {unbuilt.Name} is not built yet. No row was changed. Try again; `loom map indexes {database.Name}/{table.Name}` shows its state. {unbuilt.Problem}".TrimEnd()
+                );
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(20), limits.Token).ConfigureAwait(false);
+            await ReadAsync().ConfigureAwait(false);
+        }
+
+        // The index goes again, or it would reject writes of the present release.
+        if (Unique.FirstOrDefault(one => one.Duplicates > 0) is { } broken)
+        {
+            await ChangeAsync(new([], [IndexOperation.Of(IndexAction.Drop, map, broken.Id)], [])).ConfigureAwait(false);
+            throw Mismatch([
+                $"{broken.Duplicates} rows of {table} repeat the value of another in the new unique index {broken.Name}. Change or delete them with the present release, and then deploy this one.",
+            ]);
+        }
+    }
+}

@@ -1,0 +1,167 @@
+using System.Runtime.CompilerServices;
+using Loom.Core.Model;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Migrations;
+
+namespace Loom.EntityFrameworkCore.Tables;
+
+/// <summary>A table of a model, as a map. It belongs to no database, because EF Core shares plans between databases.</summary>
+internal sealed class Table
+{
+    private static readonly ConditionalWeakTable<ITable, Table> All = [];
+
+    private readonly Dictionary<string, Column> byName;
+    private readonly List<TableIndex> indexes = [];
+
+    private Table(ITable source)
+    {
+        Source = source;
+        Name = MapNameOf(source);
+        Columns = [.. source.Columns.Select((column, ordinal) => new Column(column, ordinal))];
+        byName = Columns.ToDictionary(column => column.Name);
+        Versions = Array.FindAll(Columns, column => column.Default.Kind == DefaultKind.RowVersion);
+        indexes.Add(new(this, source.PrimaryKey!.Name, Own(source.PrimaryKey.Columns), definition: null, 0));
+        foreach (IUniqueConstraint key in source.UniqueConstraints.Where(one => one != source.PrimaryKey))
+        {
+            AddIndex(key.Name, Own(key.Columns), isUnique: true);
+        }
+
+        foreach (ITableIndex index in source.Indexes)
+        {
+            AddIndex(index);
+        }
+
+        // A delete must find its children.
+        foreach (IForeignKeyConstraint key in source.ForeignKeyConstraints)
+        {
+            if (FindIndexOn(Own(key.Columns)) is null)
+            {
+                AddIndex(key.Name, Own(key.Columns), isUnique: false);
+            }
+        }
+    }
+
+    public ITable Source { get; }
+
+    /// <summary>The name of its map, without that of the database.</summary>
+    public string Name { get; }
+
+    public Column[] Columns { get; }
+
+    /// <summary>The columns that each write of a row gives another value.</summary>
+    public Column[] Versions { get; }
+
+    /// <summary>Its primary key, and then its indexes.</summary>
+    public IReadOnlyList<TableIndex> Indexes => indexes;
+
+    public TableIndex Key => indexes[0];
+
+    /// <summary>Its foreign keys.</summary>
+    public Reference[] Parents => field ??= [.. Source.ForeignKeyConstraints.Select(Describe)];
+
+    /// <summary>The foreign keys that refer to it.</summary>
+    public Reference[] Children => field ??= [.. Source.ReferencingForeignKeyConstraints.Select(Describe)];
+
+    public Column this[string name] => byName[name];
+
+    public static Table Of(ITableBase source) =>
+        source is ITable { PrimaryKey: not null } table
+            ? All.GetValue(table, static one => new(one))
+            : throw new NotSupportedException(
+                $"'{source.Name}' is a view or has no key, and Loom stores only tables with a primary key. Give it a key, or write the view as a LINQ query."
+            );
+
+    /// <summary>Returns the tables of a model that Loom can store.</summary>
+    public static Table[] AllOf(IModel model) =>
+        [
+            .. Microsoft
+                .EntityFrameworkCore.RelationalModelExtensions.GetRelationalModel(model)
+                .Tables.Where(one => one.PrimaryKey is not null)
+                .Select(Of),
+        ];
+
+    /// <summary>Returns the key or an index that has all rows, and starts with these columns.</summary>
+    public TableIndex? FindIndexOn(Column[] columns) =>
+        indexes.Find(index => !index.IsFiltered && index.Columns.AsSpan().StartsWith(columns));
+
+    public override string ToString() => Source.Name;
+
+    /// <summary>Escapes what a map's name must not have, as a URL does. This is a stored format.</summary>
+    private static string MapNameOf(ITable table)
+    {
+        string name = (table.Schema is null ? table.Name : $"{table.Schema}.{table.Name}")
+            .Replace("%", "%25", StringComparison.Ordinal)
+            .Replace("/", "%2F", StringComparison.Ordinal);
+        return MapKeys.IsName(new MapKeys(name).Name) ? name : $"%{(int)name[0]:X2}{name[1..]}";
+    }
+
+    private static Reference Describe(IForeignKeyConstraint key)
+    {
+        Table child = Of(key.Table);
+        Table parent = Of(key.PrincipalTable);
+        Column[] from = child.Own(key.Columns);
+        Column[] to = parent.Own(key.PrincipalColumns);
+        TableIndex parentIndex = parent.indexes.First(one =>
+            one is { IsUnique: true, IsFiltered: false } && one.Columns.SequenceEqual(to)
+        );
+        return new(key.Name, from, child.FindIndexOn(from)!, parentIndex, key.OnDeleteAction);
+    }
+
+    private Column[] Own(IReadOnlyList<IColumn> columns) => [.. columns.Select(column => byName[column.Name])];
+
+    private void AddIndex(ITableIndex index)
+    {
+        Column[] columns = Own(index.Columns);
+
+        // The validator lets only a plain index on JSON pass, which changes no result.
+        if (Array.Exists(columns, column => column.IsJson))
+        {
+            return;
+        }
+
+        // A filter changes a result only in a unique index. Queries get an index that has all rows.
+        Term? filter = index is { IsUnique: true, Filter: { } sql } ? ParseFilter(index.Name, sql, columns) : null;
+        AddIndex(index.Name, columns, index.IsUnique, filter);
+        if (filter is not null && FindIndexOn(columns) is null)
+        {
+            AddIndex($"{index.Name}_all", columns, isUnique: false);
+        }
+    }
+
+    private Term? ParseFilter(string index, string sql, Column[] columns)
+    {
+        try
+        {
+            return IndexFilter.Parse(sql, Columns, columns);
+        }
+        catch (FormatException fault)
+        {
+            throw new NotSupportedException(
+                $"Loom cannot compute the filter {sql} of the unique index {index}, because {fault.Message}. Compare columns with literals or with NULL, and join those tests with AND, OR and NOT. For any other condition, keep its result in a bool column.",
+                fault
+            );
+        }
+    }
+
+    private void AddIndex(string name, Column[] columns, bool isUnique, Term? filter = null) =>
+        indexes.Add(new(this, name, columns, TableIndex.Define(name, columns, isUnique, filter), indexes.Count));
+}
+
+/// <summary>A foreign key.</summary>
+/// <param name="Name">The name of the constraint.</param>
+/// <param name="Columns">Its columns in the child.</param>
+/// <param name="ChildIndex">An index of the child that starts with those columns.</param>
+/// <param name="ParentIndex">The primary or alternate key to which it refers.</param>
+/// <param name="OnDelete">What the delete of a parent does to its children.</param>
+internal sealed record Reference(
+    string Name,
+    Column[] Columns,
+    TableIndex ChildIndex,
+    TableIndex ParentIndex,
+    ReferentialAction OnDelete
+)
+{
+    public Table Child => ChildIndex.Table;
+
+    public Table Parent => ParentIndex.Table;
+}

@@ -1,0 +1,240 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
+using Loom.Core.Locks;
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
+using Loom.EntityFrameworkCore.Writes;
+
+namespace Loom.EntityFrameworkCore.Transactions;
+
+/// <summary>The locks of one transaction. They make writers wait as on PostgreSQL. No commit relies on them for its safety.</summary>
+/// <remarks>
+/// One write puts the transaction into the queues of all rows that a statement needs, so locks that nobody holds cost one
+/// commit. While it waits for a row, it leaves the queues of the later ones. So transactions that write their rows in the
+/// same order never deadlock.
+/// </remarks>
+internal sealed class HeldLocks(LoomDatabase database)
+{
+    /// <summary>How long a wait lasts before each search for a deadlock, as in PostgreSQL.</summary>
+    private static readonly TimeSpan DeadlockTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a rollback waits until its locks are gone. Without a quorum it must still return.</summary>
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly string owner = RandomNumberGenerator.GetHexString(16, lowercase: true);
+    private readonly OrderedDictionary<RowLock, long> held = [];
+    private LockLease? lease;
+
+    /// <summary>An application that abandons a transaction must not keep its rows locked for ever.</summary>
+    ~HeldLocks()
+    {
+        if (lease is not null)
+        {
+            _ = Task.Run(() => ReleaseAsync(0));
+        }
+    }
+
+    /// <summary>The number of locks so far, which a savepoint keeps.</summary>
+    public int Count => held.Count;
+
+    /// <summary>Returns those of a statement's locks that the transaction must still take, with one lock for many rows of a table.</summary>
+    public List<(RowLock Lock, Table Table)> Missing(IEnumerable<(RowLock Lock, Table Table)> needed)
+    {
+        List<(RowLock Lock, Table Table)> missing =
+        [
+            .. needed.Where(one => !Holds(one.Lock)).DistinctBy(one => one.Lock),
+        ];
+        HashSet<string> crowded =
+        [
+            .. missing
+                .Select(one => one.Lock)
+                .Concat(missing.Count == 0 ? [] : held.Keys)
+                .CountBy(one => one.Space)
+                .Where(one => one.Value > ReadLog.MaxSingleRows)
+                .Select(one => one.Key),
+        ];
+        return
+        [
+            .. missing
+                .Where(one => !one.Lock.IsClaim || !crowded.Contains(one.Lock.Space))
+                .Select(one =>
+                    crowded.Contains(one.Lock.Space) ? (one.Lock with { Id = RowLock.Whole }, one.Table) : one
+                )
+                .DistinctBy(one => one.Item1),
+        ];
+    }
+
+    /// <summary>Takes locks in their order. When it returns, this replica has all writes that were acknowledged before.</summary>
+    /// <exception cref="LoomDbException">The wait has timed out or is part of a deadlock. Some locks may be taken.</exception>
+    public async Task AcquireAsync(List<(RowLock Lock, Table Table)> wanted, CommandLimits limits)
+    {
+        long startedAt = Stopwatch.GetTimestamp();
+        for (int next = 0; next < wanted.Count; )
+        {
+            int first = held.Count;
+            RowLock[] batch = [.. wanted.Skip(next).Select(one => one.Lock)];
+            await EnterAsync(batch[..CountThroughFirstWait(batch, long.MaxValue)], limits.Token).ConfigureAwait(false);
+            long revision = held.GetAt(first).Value;
+            int kept = CountThroughFirstWait(batch[..(held.Count - first)], revision);
+            await ReleaseAsync(first + kept).ConfigureAwait(false);
+            next += kept;
+            await WaitAsync(new(batch[kept - 1], owner, revision), wanted[next - 1].Table, startedAt, limits)
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns the deletes with which a commit releases all locks.</summary>
+    public IEnumerable<Operation> ReleaseWrites() => held.Keys.Select(DeleteOf);
+
+    /// <summary>Notes that a commit has applied <see cref="ReleaseWrites"/>.</summary>
+    public void NoteReleased()
+    {
+        held.Clear();
+        ReturnLease();
+    }
+
+    /// <summary>Releases the locks that were taken after the first <paramref name="count"/>. It never throws.</summary>
+    public async Task ReleaseAsync(int count)
+    {
+        Operation[] deletes = [.. held.Keys.Skip(count).Select(DeleteOf)];
+        while (held.Count > count)
+        {
+            held.RemoveAt(held.Count - 1);
+        }
+
+        if (deletes.Length > 0)
+        {
+            try
+            {
+                Core.Transactions.TransactionReads.Enter(null);
+                await database
+                    .Store.TransactAsync(new([], deletes, []))
+                    .WaitAsync(ReleaseTimeout)
+                    .ConfigureAwait(false);
+            }
+            catch (Exception error) when (error is LoomException or TimeoutException or ObjectDisposedException)
+            {
+                lease?.Retire();
+            }
+        }
+
+        if (count == 0)
+        {
+            ReturnLease();
+        }
+    }
+
+    private bool Holds(RowLock wanted) =>
+        held.ContainsKey(wanted) || held.ContainsKey(wanted with { Id = RowLock.Whole });
+
+    private Operation DeleteOf(RowLock one) =>
+        new DeleteOperation(KeyRange.Single(new LockEntry(one, owner, 0).KeyIn(database)));
+
+    private void ReturnLease()
+    {
+        lease?.Return();
+        lease = null;
+    }
+
+    /// <summary>Returns how many of these locks there are up to and including the first for which an entry would wait.</summary>
+    private int CountThroughFirstWait(RowLock[] locks, long revision)
+    {
+        if (locks.Length == 1)
+        {
+            return 1;
+        }
+
+        LockTable table = Look(LockEntry.RangesOf(database, locks), out _);
+        int waits = Array.FindIndex(locks, one => table.Before(new(one, owner, revision)).Any());
+        return waits < 0 ? locks.Length : waits + 1;
+    }
+
+    /// <summary>Reads the entries of other transactions from the replica, and adds this one's own.</summary>
+    private LockTable Look(IEnumerable<KeyRange> ranges, out Revision revision)
+    {
+        Revision now = revision = database.LocalRevision;
+        List<LockEntry> others = LockEntry.Read(ranges, query => database.Store.Range(query with { Revision = now }));
+        others.RemoveAll(one => one.Owner == owner);
+        return new(
+            others.Count == 0 ? [] : [.. others, .. held.Select(one => new LockEntry(one.Key, owner, one.Value))]
+        );
+    }
+
+    private async Task EnterAsync(RowLock[] locks, CancellationToken ct)
+    {
+        lease ??= LockLease.Rent(database.Store);
+        try
+        {
+            LeaseId id = await lease.IdAsync(ct).ConfigureAwait(false);
+            Operation[] puts = Array.ConvertAll(locks, Operation (one) =>
+                new PutOperation(new LockEntry(one, owner, 0).KeyIn(database), default) { Lease = id }
+            );
+            TransactionResult result = await database
+                .Store.TransactAsync(new([], puts, []), null, ct)
+                .ConfigureAwait(false);
+            Array.ForEach(locks, one => held[one] = result.Revision.Number);
+        }
+        catch (Exception error)
+        {
+            // The entries may still arrive, and only the end of their lease is sure to come after that.
+            lease.Retire();
+            if (
+                error
+                is LoomException { Code: LoomErrorCode.LeaseNotFound }
+                    or LoomException { Outcome: WriteOutcome.Unknown }
+            )
+            {
+                throw new LoomDbException(
+                    LoomSqlStates.SerializationFailure,
+                    "This server was cut off from its cluster, and the transaction has lost its locks. Nothing was applied. Run the whole transaction again.",
+                    error
+                );
+            }
+
+            throw;
+        }
+    }
+
+    private async Task WaitAsync(LockEntry entry, Table table, long startedAt, CommandLimits limits)
+    {
+        while (
+            Look(LockEntry.RangesOf(database, [entry.Lock]), out Revision seen).Before(entry).ToList() is [_, ..] before
+        )
+        {
+            if (Stopwatch.GetElapsedTime(startedAt) > limits.Timeout)
+            {
+                throw new LoomDbException(
+                    LoomSqlStates.LockNotAvailable,
+                    $"Another transaction has kept a row of {table} locked until this command's timeout. Nothing was applied. Try again. If both are of one request, use one context for them, or commit the first."
+                )
+                {
+                    TableName = table.Source.Name,
+                };
+            }
+
+            using CancellationTokenSource pause = CancellationTokenSource.CreateLinkedTokenSource(limits.Token);
+            pause.CancelAfter(DeadlockTimeout);
+            try
+            {
+                // The youngest leaves last, so each release wakes only the next in line.
+                _ = await LockQueue
+                    .DeletionAsync(database.Store, before.MaxBy(one => one.Revision).KeyIn(database), seen, pause.Token)
+                    .ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (!limits.Token.IsCancellationRequested)
+            {
+                if (Look([LockEntry.AllOf(database)], out _).ClosesCycle(owner))
+                {
+                    throw new LoomDbException(
+                        LoomSqlStates.DeadlockDetected,
+                        $"This transaction waits for a row of {table}, whose holder waits for this one. Nothing was applied. Run the whole transaction again. To avoid that, write rows in the same order everywhere."
+                    )
+                    {
+                        TableName = table.Source.Name,
+                    };
+                }
+            }
+        }
+    }
+}

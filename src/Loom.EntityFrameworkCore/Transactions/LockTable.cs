@@ -1,0 +1,55 @@
+using Loom.EntityFrameworkCore.Writes;
+
+namespace Loom.EntityFrameworkCore.Transactions;
+
+/// <summary>Says who waits for whom, given the entries of some queues at one revision.</summary>
+internal sealed class LockTable(IReadOnlyCollection<LockEntry> entries)
+{
+    private readonly ILookup<RowLock, LockEntry> byLock = entries.ToLookup(one => one.Lock);
+    private readonly ILookup<string, LockEntry> bySpace = entries.ToLookup(one => one.Lock.Space);
+
+    public IEnumerable<LockEntry> Overlapping(RowLock wanted) =>
+        wanted.Id == RowLock.Whole
+            ? bySpace[wanted.Space]
+            : byLock[wanted].Concat(byLock[wanted with { Id = RowLock.Whole }]);
+
+    /// <summary>Returns the entries of other transactions that must leave before an entry holds its lock.</summary>
+    /// <remarks>One that itself waits for the entry's owner does not count, or a lock on a whole table would always deadlock.</remarks>
+    public IEnumerable<LockEntry> Before(LockEntry entry) =>
+        Overlapping(entry.Lock)
+            .Where(other =>
+                other.Owner != entry.Owner
+                && other.Revision < entry.Revision
+                && !Overlapping(other.Lock).Any(own => own.Owner == entry.Owner && own.Revision < other.Revision)
+            );
+
+    /// <summary>
+    /// Returns whether a transaction is the last that has joined a cycle of waits. All replicas see the same entries, so
+    /// exactly one transaction of each cycle gives up.
+    /// </summary>
+    public bool ClosesCycle(string owner)
+    {
+        Dictionary<string, LockEntry[]> newest = entries
+            .GroupBy(one => one.Owner)
+            .ToDictionary(own => own.Key, own => own.GroupBy(one => one.Revision).MaxBy(step => step.Key)!.ToArray());
+        if (!newest.TryGetValue(owner, out LockEntry[]? first))
+        {
+            return false;
+        }
+
+        HashSet<string> reached = [];
+        Stack<string> open = new([owner]);
+        while (open.TryPop(out string? waiter))
+        {
+            foreach (string holder in newest[waiter].SelectMany(Before).Select(one => one.Owner))
+            {
+                if (newest[holder][0].Revision <= first[0].Revision && reached.Add(holder))
+                {
+                    open.Push(holder);
+                }
+            }
+        }
+
+        return reached.Contains(owner);
+    }
+}

@@ -1,0 +1,309 @@
+using Loom.Core.Model;
+using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
+using Microsoft.EntityFrameworkCore.Migrations;
+
+namespace Loom.EntityFrameworkCore.Writes;
+
+/// <summary>Takes the writes of one run of a statement, and enforces keys, foreign keys and cascades on them.</summary>
+/// <remarks>
+/// It writes nothing to the store. It leaves the changed rows, the stored data on which they rely, and the locks that
+/// PostgreSQL would have taken. After an error it is discarded, which undoes the statement.
+/// </remarks>
+/// <param name="stored">The stored rows.</param>
+/// <param name="changes">What the transaction has written before this statement.</param>
+/// <param name="reads">The log of a serializable transaction, or null.</param>
+internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads = null)
+{
+    /// <summary>The max number of rows in one commit. The rest of its operations is for conditions.</summary>
+    public const int MaxRows = OperationLimits.MaxOperations - 10_000;
+
+    private readonly Queue<(TableRow? Old, TableRow? Next)> unsettled = [];
+
+    public Snapshot Stored => stored;
+
+    public Changes Changes { get; private set; } = changes;
+
+    /// <summary>What must still hold in the store when the changes are committed.</summary>
+    public ReadLog Log { get; } = new();
+
+    /// <summary>The locks that the writes need, in their order, each with its table. One may be there twice.</summary>
+    public List<(RowLock Lock, Table Table)> Locks { get; } = [];
+
+    /// <summary>The rows that this statement has written, and no earlier one.</summary>
+    public List<(Table Table, ReadOnlyMemory<byte> Id)> Written { get; } = [];
+
+    private RowView Unlogged => new(stored, Changes);
+
+    /// <summary>Returns the tables for a statement that searches for its rows.</summary>
+    /// <param name="isProtected">Whether the commit must check all that is read, and not only the rows that change.</param>
+    public RowView View(bool isProtected) => new(stored, Changes, reads ?? (isProtected ? Log : null));
+
+    /// <summary>Reads a row, on whose state or absence the statement then relies.</summary>
+    public TableRow? Get(Table table, ReadOnlyMemory<byte> id) => new RowView(stored, Changes, Log).Get(table, id);
+
+    /// <param name="row">The new row.</param>
+    /// <param name="hasNewId">Whether a counter has given a part of its key, so that no other writer wants that key.</param>
+    public void Insert(TableRow row, bool hasNewId = false)
+    {
+        if (Get(row.Table, row.Id) is not null)
+        {
+            throw RuleErrors.Duplicate(row.Table.Key);
+        }
+
+        if (!hasNewId)
+        {
+            Locks.Add((RowLock.OnValue(row.Table.Key, row.Id.Span), row.Table));
+        }
+
+        Put(null, row);
+    }
+
+    /// <summary>Changes some columns of a row, and gives it a new version.</summary>
+    public TableRow Update(TableRow old, IReadOnlyDictionary<Column, object?> values)
+    {
+        Table table = old.Table;
+        if (
+            table.Key.Columns.Any(column =>
+                values.TryGetValue(column, out object? value)
+                && !ValueEquality.Same(column.Limits.Fit(value), old[column])
+            )
+        )
+        {
+            throw RuleErrors.KeyChanged(table);
+        }
+
+        if (!table.Versions.All(values.ContainsKey))
+        {
+            Dictionary<Column, object?> more = new(values);
+            Array.ForEach(table.Versions, column => more.TryAdd(column, column.Default.Next(column.Type)));
+            values = more;
+        }
+
+        TableRow next = old.With(values);
+        Put(old, next);
+        return next;
+    }
+
+    public void Delete(TableRow old) => Put(old, null);
+
+    /// <summary>Makes the changes of a transaction again, for its commit. Rules that other rows could have broken are checked anew.</summary>
+    /// <exception cref="LoomDbException">A row has changed since the transaction wrote it, or a rule is broken.</exception>
+    public void Repeat(Changes written)
+    {
+        foreach ((ReadOnlyMemory<byte> id, RowChange change) in written.Tables.Values.SelectMany(table => table.Rows))
+        {
+            if (change is { Row: null, Basis: 0 })
+            {
+                continue;
+            }
+
+            TableRow? old = Get(change.Table, id);
+            RequireBasis(change, old);
+            Put(old, change.Row);
+        }
+
+        Settle();
+    }
+
+    /// <summary>Throws unless a change was made to the row that is stored now.</summary>
+    public static void RequireBasis(RowChange change, TableRow? present)
+    {
+        if ((present?.Revision ?? 0) != change.Basis)
+        {
+            throw change.Basis == 0 ? RuleErrors.Duplicate(change.Table.Key) : DbErrors.Changed();
+        }
+    }
+
+    /// <summary>Runs the cascades of the writes so far, and then checks their keys. PostgreSQL does that after each statement.</summary>
+    public void Settle()
+    {
+        List<(TableRow? Old, TableRow? Next)> written = [];
+        while (unsettled.TryDequeue(out (TableRow? Old, TableRow? Next) write))
+        {
+            written.Add(write);
+            if (write is ({ } deleted, null))
+            {
+                Cascade(deleted);
+            }
+        }
+
+        foreach ((TableRow? old, TableRow? next) in written)
+        {
+            if (old is not null)
+            {
+                RequireNoOrphans(old, next);
+            }
+
+            // A cascade may have deleted or changed the row since.
+            if (next is not null && Unlogged.Get(next.Table, next.Id) is { } present)
+            {
+                RequireUnique(old, present);
+                RequireParents(old, present);
+            }
+        }
+    }
+
+    private static bool Cascades(Reference reference) =>
+        reference.OnDelete is ReferentialAction.Cascade or ReferentialAction.SetNull or ReferentialAction.SetDefault;
+
+    /// <summary>Returns the values of some columns, or null if one is null or all are as in another version of the row.</summary>
+    private static object?[]? NewValues(TableRow row, TableRow? other, Column[] columns)
+    {
+        object?[] values = row.ValuesOf(columns);
+        return values.Contains(null) || (other is not null && ValueEquality.Same(values, other.ValuesOf(columns)))
+            ? null
+            : values;
+    }
+
+    private void Put(TableRow? old, TableRow? next)
+    {
+        Table table = (old ?? next)!.Table;
+        ReadOnlyMemory<byte> id = (old ?? next)!.Id;
+        if (Changes.Of(table)?.Rows.ContainsKey(id) != true)
+        {
+            Written.Add((table, id));
+            Log.NoteRow(table, id, old);
+            if (old is not null)
+            {
+                Locks.Add((RowLock.OnRow(old), table));
+            }
+        }
+
+        Changes = Changes.With(table, old, next);
+        unsettled.Enqueue((old, next));
+        stored.Meter.Tick();
+        stored.Meter.Hold((old?.Bytes ?? 0) + (next?.Bytes ?? 0));
+        if (Changes.Count > MaxRows || Changes.Bytes > stored.Database.Store.Replica.Options.MaxRequestBytes)
+        {
+            throw DbErrors.TooLarge();
+        }
+    }
+
+    private void Cascade(TableRow deleted)
+    {
+        foreach (Reference reference in deleted.Table.Children.Where(Cascades))
+        {
+            if (NewValues(deleted, null, reference.ParentIndex.Columns) is not { } key)
+            {
+                continue;
+            }
+
+            // The view is immutable, so it goes on while its rows are changed.
+            foreach (TableRow child in FindAll(reference.ChildIndex, key))
+            {
+                if (reference.OnDelete == ReferentialAction.Cascade)
+                {
+                    Delete(child);
+                }
+                else
+                {
+                    bool setsNull = reference.OnDelete == ReferentialAction.SetNull;
+                    _ = Update(
+                        child,
+                        reference.Columns.ToDictionary(
+                            column => column,
+                            column => setsNull ? null : column.Default.Constant
+                        )
+                    );
+                }
+            }
+        }
+    }
+
+    private void RequireNoOrphans(TableRow old, TableRow? next)
+    {
+        foreach (Reference reference in old.Table.Children.Where(one => next is not null || !Cascades(one)))
+        {
+            if (
+                NewValues(old, next, reference.ParentIndex.Columns) is { } key
+                && FindAll(reference.ChildIndex, key).FirstOrDefault() is { } child
+                && !HasParent(reference, key)
+            )
+            {
+                Log.NoteRow(child.Table, child.Id, child);
+                throw RuleErrors.HasChildren(reference);
+            }
+        }
+    }
+
+    private void RequireParents(TableRow? old, TableRow row)
+    {
+        foreach (Reference reference in row.Table.Parents)
+        {
+            if (NewValues(row, old, reference.Columns) is { } key && !HasParent(reference, key))
+            {
+                throw RuleErrors.NoParent(reference);
+            }
+        }
+    }
+
+    private bool HasParent(Reference reference, object?[] key)
+    {
+        TableIndex index = reference.ParentIndex;
+        TableRow? parent = Unlogged.Find(index, key).FirstOrDefault();
+        if (parent is null)
+        {
+            NoteNoNewRows(index, key);
+        }
+        else if (index.IsKey)
+        {
+            Log.NoteExists(parent);
+        }
+        else
+        {
+            // An update can change an alternate key.
+            Log.NoteRow(parent.Table, parent.Id, parent);
+        }
+
+        return parent is not null;
+    }
+
+    /// <summary>The store checks this again when it applies the commit. Only this check knows the index, and fails at once.</summary>
+    private void RequireUnique(TableRow? old, TableRow row)
+    {
+        foreach (TableIndex index in row.Table.Indexes.Where(one => one is { IsUnique: true, IsKey: false }))
+        {
+            if (
+                index.ValueOf(row) is not { } value
+                || MapKeys.HasNull(value.Span)
+                || (old is not null && index.ValueOf(old) is { } before && before.Span.SequenceEqual(value.Span))
+            )
+            {
+                continue;
+            }
+
+            Locks.Add((RowLock.OnValue(index, value.Span), row.Table));
+            if (
+                Unlogged
+                    .Scan(index, PositionRange.Under(value.Span))
+                    .FirstOrDefault(one => !one.Id.Span.SequenceEqual(row.Id.Span)) is
+                { } other
+            )
+            {
+                Log.NoteRow(other.Table, other.Id, other);
+                throw RuleErrors.Duplicate(index);
+            }
+        }
+    }
+
+    /// <summary>Returns the rows with these first values in an index, and makes the commit fail if another joins them.</summary>
+    private IEnumerable<TableRow> FindAll(TableIndex index, object?[] values)
+    {
+        NoteNoNewRows(index, values);
+        return Unlogged.Find(index, values);
+    }
+
+    private void NoteNoNewRows(TableIndex index, object?[] values)
+    {
+        if (index.IsKey && values.Length == index.Columns.Length)
+        {
+            _ = Get(index.Table, index.Encode(values));
+        }
+        else
+        {
+            Log.NoteNoNewRows(index, index.RangeOf(values));
+        }
+    }
+}
