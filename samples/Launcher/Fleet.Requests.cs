@@ -19,11 +19,12 @@ public sealed partial class Fleet
     /// <summary>How often a request other than GET was sent again, because it got no response or a server error.</summary>
     public int Repeats => repeats;
 
-    /// <summary>Sends a request until its answer is no server error, as a client should. The body goes as JSON.</summary>
+    /// <summary>Sends a request until its answer is no server error, as a client should. The body goes as JSON, and the token as a bearer token.</summary>
     public async Task<(HttpStatusCode Status, string Body)> SendAsync(
         HttpMethod method,
         string url,
-        object? body = null
+        object? body = null,
+        string? token = null
     )
     {
         (HttpStatusCode Status, string Body) result = default;
@@ -31,7 +32,7 @@ public sealed partial class Fleet
             () => $"an answer to {method} {url} (the last was {(int)result.Status} {result.Body})",
             async () =>
             {
-                result = await SendOnceAsync(method, url, body);
+                result = await SendOnceAsync(method, url, body, token);
                 bool isFinal = result.Status < HttpStatusCode.InternalServerError;
                 Interlocked.Add(ref repeats, isFinal || method == HttpMethod.Get ? 0 : 1);
                 return isFinal;
@@ -95,12 +96,18 @@ public sealed partial class Fleet
         }
     }
 
-    private async Task<(HttpStatusCode Status, string Body)> SendOnceAsync(HttpMethod method, string url, object? body)
+    private async Task<(HttpStatusCode Status, string Body)> SendOnceAsync(
+        HttpMethod method,
+        string url,
+        object? body,
+        string? token = null
+    )
     {
         try
         {
             using HttpRequestMessage request = new(method, url);
             request.Content = body is null ? null : JsonContent.Create(body);
+            request.Headers.Authorization = token is null ? null : new("Bearer", token);
             using HttpResponseMessage response = await http.SendAsync(request, interrupt);
             return (response.StatusCode, await response.Content.ReadAsStringAsync(interrupt));
         }
