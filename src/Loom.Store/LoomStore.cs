@@ -96,6 +96,18 @@ public sealed partial class LoomStore : ILoomReplica
     /// <summary>The replica, which the stores of all identities share.</summary>
     internal StoreReplica Replica => Access.Replica;
 
+    /// <summary>Waits until the store is open, and opens it if its host has not started yet.</summary>
+    /// <remarks>An application of EF Core migrates and seeds its database before it runs its host.</remarks>
+    internal async Task OpenEarlyAsync(CancellationToken cancellationToken)
+    {
+        if (!IsOpen && Access.Awaited.OpenEarly is { } open)
+        {
+            await open().WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        await Access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
+    }
+
     internal LoomImport Import => new(Access);
 
     object ILoomStore.Shared => Access.Awaited.Identity;

@@ -63,6 +63,9 @@ internal sealed class AwaitedReplica
     /// <summary>The revision of the replica before the first waiting call went on.</summary>
     public long FirstRevision { get; private set; }
 
+    /// <summary>Has the host open the replica before its own start, or is null without a host.</summary>
+    public Func<Task>? OpenEarly { get; set; }
+
     /// <summary>Says why the replica is not open.</summary>
     public string Reason => opening?.Progress.Text ?? "The store is not open yet.";
 

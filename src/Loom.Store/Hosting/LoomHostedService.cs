@@ -47,26 +47,23 @@ internal sealed class LoomHostedService(
     // The token source has no timer, so cancelling it is enough.
     private readonly CancellationTokenSource stop = new();
     private readonly TaskCompletionSource directoryInUse = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock gate = new();
+    private readonly OpenProgress progress = new();
+    private bool hasBegun;
     private Task opening = Task.CompletedTask;
     private Task configuring = Task.CompletedTask;
     private Task? ending;
     private volatile Exception? lateFailure;
 
+    /// <summary>Opens the store before the host starts. It does nothing if the opening has begun.</summary>
+    public Task OpenEarlyAsync() => TryBegin(out _) ? opening : Task.CompletedTask;
+
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
-        LoomOptions options = readOptions();
-        OpenProgress progress = new();
-        if (options.TestReplica is null)
-        {
-            start.Replica.Begin(progress, options.RequestTimeout);
-        }
-
-        // Services that wait for the store would hold up the stop, so the opening ends before they are stopped.
-        _ = lifetime?.ApplicationStopping.Register(Cancel);
-        opening = OpenAsync(options, progress, stop.Token);
+        _ = TryBegin(out LoomOptions options);
         using (cancellationToken.Register(Cancel))
         {
-            await WaitForOpeningAsync(options, progress)
+            await WaitForOpeningAsync(options)
                 .WaitAsync(cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -113,6 +110,30 @@ internal sealed class LoomHostedService(
     private static ILogger Log(LoomOptions options, string category = "Loom.Store") =>
         options.LoggerFactory?.CreateLogger(category) ?? NullLogger.Instance;
 
+    /// <summary>Begins the opening, and returns false if that has been done before.</summary>
+    private bool TryBegin(out LoomOptions options)
+    {
+        options = readOptions();
+        lock (gate)
+        {
+            if (hasBegun)
+            {
+                return false;
+            }
+
+            hasBegun = true;
+            if (options.TestReplica is null)
+            {
+                start.Replica.Begin(progress, options.RequestTimeout);
+            }
+
+            // Services that wait for the store would hold up the stop, so the opening ends before they are stopped.
+            _ = lifetime?.ApplicationStopping.Register(Cancel);
+            opening = OpenAsync(options, stop.Token);
+            return true;
+        }
+    }
+
     private void Cancel()
     {
         start.Replica.Fail(new OperationCanceledException());
@@ -120,7 +141,7 @@ internal sealed class LoomHostedService(
     }
 
     /// <summary>Completes when the other services may start. Without a limit here, the host's startup timeout is one.</summary>
-    private async Task WaitForOpeningAsync(LoomOptions options, OpenProgress progress)
+    private async Task WaitForOpeningAsync(LoomOptions options)
     {
         if (configurations.Any(source => source.WaitForFirstLoad))
         {
@@ -143,14 +164,14 @@ internal sealed class LoomHostedService(
         await Task.WhenAny(opening, directoryInUse.Task).ConfigureAwait(false);
     }
 
-    private async Task OpenAsync(LoomOptions options, OpenProgress progress, CancellationToken cancellationToken)
+    private async Task OpenAsync(LoomOptions options, CancellationToken cancellationToken)
     {
         ConfigurationStart configuration = new(start, Log(options, ConfigurationCategory));
         List<StoreConfigurationSource> later;
         StoreReplica? replica = null;
         try
         {
-            replica = await OpenWhenFreeAsync(options, progress, cancellationToken).ConfigureAwait(false);
+            replica = await OpenWhenFreeAsync(options, cancellationToken).ConfigureAwait(false);
             progress.Begin(static () => "The host checks its maps and loads its configuration");
             start.Replica.OpenForCheck(replica);
             await start.RunChecksAsync(cancellationToken).ConfigureAwait(false);
@@ -178,11 +199,7 @@ internal sealed class LoomHostedService(
     }
 
     /// <summary>Opens the replica, and tries again while another process holds the data directory.</summary>
-    private async Task<StoreReplica> OpenWhenFreeAsync(
-        LoomOptions options,
-        OpenProgress progress,
-        CancellationToken cancellationToken
-    )
+    private async Task<StoreReplica> OpenWhenFreeAsync(LoomOptions options, CancellationToken cancellationToken)
     {
         long began = Stopwatch.GetTimestamp();
         for (bool isFirst = true; ; isFirst = false)
@@ -199,7 +216,7 @@ internal sealed class LoomHostedService(
             {
                 if (isFirst)
                 {
-                    NoteDirectoryInUse(options, progress);
+                    NoteDirectoryInUse(options);
                 }
             }
 
@@ -207,7 +224,7 @@ internal sealed class LoomHostedService(
         }
     }
 
-    private void NoteDirectoryInUse(LoomOptions options, OpenProgress progress)
+    private void NoteDirectoryInUse(LoomOptions options)
     {
         progress.Begin(() => $"Another process holds the data directory {options.DataDirectory}");
         Log(options)

@@ -68,7 +68,23 @@ internal static class StoreRegistration
     private static void AddStore(IServiceCollection services, string? name)
     {
         string key = KeyOf(name);
-        services.AddKeyedSingleton(key, (provider, _) => new StoreStart(() => OptionsOf(provider, name).JsonOptions));
+        services.AddKeyedSingleton(key, (provider, _) =>
+            new StoreStart(() => OptionsOf(provider, name).JsonOptions)
+            {
+                Replica =
+                {
+                    OpenEarly = () => provider.GetRequiredKeyedService<LoomHostedService>(key).OpenEarlyAsync(),
+                },
+            }
+        );
+        services.AddKeyedSingleton(key, (provider, _) =>
+            new LoomHostedService(
+                StartOf(provider, name),
+                () => OptionsOf(provider, name),
+                provider.GetKeyedServices<StoreConfigurationSource>(key),
+                provider.GetService<IHostApplicationLifetime>()
+            )
+        );
         services.AddKeyedSingleton<IStoreOpening>(key, (provider, _) => StartOf(provider, name));
         if (name is null)
         {
@@ -87,12 +103,7 @@ internal static class StoreRegistration
         {
             // The host calls this in the method that starts its services, which need not be the caller of AddLoom.
             HostWork.Enter();
-            return new LoomHostedService(
-                StartOf(provider, name),
-                () => OptionsOf(provider, name),
-                provider.GetKeyedServices<StoreConfigurationSource>(key),
-                provider.GetService<IHostApplicationLifetime>()
-            );
+            return provider.GetRequiredKeyedService<LoomHostedService>(key);
         });
         services.AddSingleton<IHostedService>(provider => new RestartAfterRestore(
             StartOf(provider, name).Store,
