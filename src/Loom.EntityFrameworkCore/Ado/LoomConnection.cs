@@ -12,7 +12,7 @@ internal sealed class LoomConnection(LoomDatabase database) : DbConnection
 {
     private ConnectionState state;
 
-    public Session Session { get; } = new(database);
+    public DbSession Session { get; } = new(database);
 
     /// <summary>The memory that one statement may hold.</summary>
     public long MaxQueryBytes { get; set; } = QueryMeter.DefaultMaxBytes;

@@ -13,7 +13,7 @@ namespace Loom.EntityFrameworkCore.Ado;
 /// The rows are found at one revision, so none is changed twice, even if the update moves it along an index. Each step tests
 /// its rows again, and computes their new values from what they hold then.
 /// </remarks>
-internal sealed class SteppedWrite(Session session, Plan plan, object?[] arguments, CommandLimits limits)
+internal sealed class SteppedWrite(DbSession session, Plan plan, object?[] arguments, CommandLimits limits)
 {
     private const int MaxStepRows = ReadLog.MaxSingleRows;
 

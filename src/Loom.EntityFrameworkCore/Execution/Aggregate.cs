@@ -39,7 +39,7 @@ internal sealed class Total(Aggregate aggregate, Holding memory)
     private long count;
     private object? value;
 
-    public void Add(QueryRun run)
+    public void Add(PlanRun run)
     {
         if (
             (aggregate.Argument is { } argument ? argument(run) : Values.True) is not { } next
@@ -73,7 +73,7 @@ internal sealed class Total(Aggregate aggregate, Holding memory)
         }
     }
 
-    public object? Result(QueryRun run) =>
+    public object? Result(PlanRun run) =>
         (aggregate.Kind, value) switch
         {
             (AggregateKind.Count, _) => count,
@@ -83,7 +83,7 @@ internal sealed class Total(Aggregate aggregate, Holding memory)
             _ => value,
         };
 
-    private string JoinTexts(QueryRun run)
+    private string JoinTexts(PlanRun run)
     {
         string separator = aggregate.Separator!(run) is { } given ? Values.AsText(given) : "";
         Sorting.Sort(texts!, aggregate.Ascends, run.Meter);

@@ -9,7 +9,7 @@ namespace Loom.EntityFrameworkCore.Execution;
 /// <param name="Aggregates">What is computed for each group.</param>
 internal sealed record Grouping(Cursor Input, int[] Slots, Eval[] Keys, Aggregate[] Aggregates)
 {
-    public IEnumerable<bool> Rows(QueryRun run)
+    public IEnumerable<bool> Rows(PlanRun run)
     {
         using Holding memory = new(run.Meter);
         OrderedDictionary<object, (object?[] First, Total[] Totals)> groups = new(ValueEquality.Instance);

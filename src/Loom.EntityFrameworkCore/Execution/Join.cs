@@ -7,7 +7,7 @@ namespace Loom.EntityFrameworkCore.Execution;
 /// <param name="Table">The rows of the table that may match the present row of the input.</param>
 /// <param name="Slot">The table's slot.</param>
 /// <param name="Matches">The condition of the join, or null.</param>
-internal sealed record Join(Cursor Input, Source Table, int Slot, Func<QueryRun, bool>? Matches)
+internal sealed record Join(Cursor Input, Source Table, int Slot, Func<PlanRun, bool>? Matches)
 {
     /// <summary>Whether a row of the input stays if nothing matches it.</summary>
     public bool KeepsLeft { get; init; }
@@ -15,7 +15,7 @@ internal sealed record Join(Cursor Input, Source Table, int Slot, Func<QueryRun,
     /// <summary>The slots of the input, if a row of the table stays when nothing matches it. Otherwise null.</summary>
     public int[]? KeepsRight { get; init; }
 
-    public IEnumerable<bool> Rows(QueryRun run)
+    public IEnumerable<bool> Rows(PlanRun run)
     {
         using Holding? memory = KeepsRight is null ? null : new(run.Meter);
         List<object>? all = memory is null ? null : ReadAll(run, memory);
@@ -50,7 +50,7 @@ internal sealed record Join(Cursor Input, Source Table, int Slot, Func<QueryRun,
         }
     }
 
-    private List<object> ReadAll(QueryRun run, Holding memory)
+    private List<object> ReadAll(PlanRun run, Holding memory)
     {
         List<object> all = [];
         foreach (object row in Table(run))

@@ -13,7 +13,7 @@ internal sealed record Numbering(Eval[] Partitions, Eval[] Keys, bool[] Ascends,
     /// <param name="run">The run.</param>
     /// <param name="input">The rows.</param>
     /// <param name="slots">Their slots, which include <see cref="Slot"/>.</param>
-    public IEnumerable<bool> Rows(QueryRun run, Cursor input, int[] slots)
+    public IEnumerable<bool> Rows(PlanRun run, Cursor input, int[] slots)
     {
         using Holding memory = new(run.Meter);
         List<object?[]> all = [];

@@ -77,7 +77,7 @@ internal static class Operators
         };
 
     /// <summary>Computes AND or OR. One operand with the deciding value is enough, even if the other is null.</summary>
-    private static object? Decide(bool deciding, Eval left, Eval right, QueryRun run)
+    private static object? Decide(bool deciding, Eval left, Eval right, PlanRun run)
     {
         object? first = left(run);
         if (first is bool a && a == deciding)

@@ -4,23 +4,23 @@ using Loom.EntityFrameworkCore.Storage;
 namespace Loom.EntityFrameworkCore.Execution;
 
 /// <summary>Computes one value from the present rows of a run.</summary>
-internal delegate object? Eval(QueryRun run);
+internal delegate object? Eval(PlanRun run);
 
 /// <summary>Gives the rows of a query or a subquery, each as the values of its columns.</summary>
-internal delegate IEnumerable<object?[]> Query(QueryRun run);
+internal delegate IEnumerable<object?[]> Query(PlanRun run);
 
 /// <summary>Gives the rows of one table in a FROM clause, as its slot holds them.</summary>
-internal delegate IEnumerable<object> Source(QueryRun run);
+internal delegate IEnumerable<object> Source(PlanRun run);
 
 /// <summary>Moves the slots of a run from one row to the next. The elements themselves mean nothing.</summary>
-internal delegate IEnumerable<bool> Cursor(QueryRun run);
+internal delegate IEnumerable<bool> Cursor(PlanRun run);
 
 /// <summary>The state of one execution of a plan. A plan has none, so that all contexts can share it.</summary>
 /// <remarks>
 /// Each table and each aggregate of the whole statement has a slot for its present row or value. So a subquery reads the
 /// rows of its outer query as it reads its own.
 /// </remarks>
-internal sealed class QueryRun(RowView view, object?[] arguments, int slots, int memos)
+internal sealed class PlanRun(RowView view, object?[] arguments, int slots, int memos)
 {
     public RowView View => view;
 

@@ -28,7 +28,7 @@ internal sealed record Seek(TableIndex Index, Eval[] Equal, bool[] MatchesNull)
 
     public bool IsDescending { get; init; }
 
-    public IEnumerable<object> Rows(QueryRun run)
+    public IEnumerable<object> Rows(PlanRun run)
     {
         object?[] equal = run.Evaluate(Equal);
         for (int i = 0; i < equal.Length; i++)
@@ -59,7 +59,7 @@ internal sealed record Seek(TableIndex Index, Eval[] Equal, bool[] MatchesNull)
     }
 
     /// <summary>Applies the bounds of the next column. It returns null if one is null, with which no value compares.</summary>
-    private PositionRange? Narrow(QueryRun run, PositionRange range, int next)
+    private PositionRange? Narrow(PlanRun run, PositionRange range, int next)
     {
         byte[] prefix = range.Start;
         if (Start is not null)

@@ -11,7 +11,7 @@ namespace Loom.EntityFrameworkCore.Execution;
 internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] Ascends)
 {
     /// <summary>How many rows the caller reads at most, so that no others are kept. Null stands for all.</summary>
-    public Func<QueryRun, long>? Wanted { get; init; }
+    public Func<PlanRun, long>? Wanted { get; init; }
 
     /// <summary>Whether an index gives the rows in the order of the first key, so that only its ties are sorted.</summary>
     public bool IsPresorted { get; init; }
@@ -37,7 +37,7 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
         }
     }
 
-    public IEnumerable<bool> Rows(QueryRun run)
+    public IEnumerable<bool> Rows(PlanRun run)
     {
         long wanted = Wanted?.Invoke(run) ?? long.MaxValue;
         using Holding memory = new(run.Meter);

@@ -22,7 +22,7 @@ internal static class Sources
             ((Dictionary<object, List<object>>)(run.Memos[memo] ??= Build(run))).GetValueOrDefault(run.Evaluate(outer))
             ?? [];
 
-        Dictionary<object, List<object>> Build(QueryRun run)
+        Dictionary<object, List<object>> Build(PlanRun run)
         {
             Dictionary<object, List<object>> table = new(ValueEquality.Instance);
             foreach (object row in all(run))
@@ -66,7 +66,7 @@ internal static class Sources
             return found.Rows[key] = rows;
         };
 
-    /// <summary>Reads the <see cref="QueryRun.Targets"/> that still exist.</summary>
+    /// <summary>Reads the <see cref="PlanRun.Targets"/> that still exist.</summary>
     public static Source Targets(Table table) =>
         run => run.Targets!.Select(id => run.View.Get(table, id)).OfType<object>();
 
@@ -78,7 +78,7 @@ internal static class Sources
                 .Select(static (value, index) => new ArrayElement(index, value));
 
     /// <summary>Returns each row once.</summary>
-    public static IEnumerable<object?[]> Distinct(QueryRun run, IEnumerable<object?[]> rows)
+    public static IEnumerable<object?[]> Distinct(PlanRun run, IEnumerable<object?[]> rows)
     {
         using Holding memory = new(run.Meter);
         HashSet<object?> seen = new(ValueEquality.Instance);
@@ -90,7 +90,7 @@ internal static class Sources
     }
 
     /// <summary>Returns each row once that the other rows have too, or that they lack.</summary>
-    public static IEnumerable<object?[]> Compared(QueryRun run, Query rows, Query others, bool isShared)
+    public static IEnumerable<object?[]> Compared(PlanRun run, Query rows, Query others, bool isShared)
     {
         using Holding memory = new(run.Meter);
         HashSet<object?> set = new(ValueEquality.Instance);

@@ -22,7 +22,7 @@ internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next
     /// <param name="table">The table.</param>
     /// <param name="conditions">The conditions on its rows.</param>
     /// <param name="orderedBy">The column by which the query sorts first, or null.</param>
-    public static IndexChoice Best(Table table, Conditions conditions, Column? orderedBy) =>
+    public static IndexChoice Best(Table table, TableBounds conditions, TableColumn? orderedBy) =>
         table
             .Indexes.Where(index => !index.IsFiltered)
             .Select(index => Of(index, conditions, orderedBy))
@@ -30,7 +30,7 @@ internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next
 
     public Bound? Find(BoundKind kind) => Array.Find(Next, one => one.Kind == kind);
 
-    private static IndexChoice Of(TableIndex index, Conditions conditions, Column? orderedBy)
+    private static IndexChoice Of(TableIndex index, TableBounds conditions, TableColumn? orderedBy)
     {
         Bound[] equal =
         [
@@ -43,7 +43,7 @@ internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next
         if (index.Columns.ElementAtOrDefault(equal.Length) is not { } next)
         {
             // The entries of one value lie in the order of their ids.
-            Column first = index.Table.Key.Columns[0];
+            TableColumn first = index.Table.Key.Columns[0];
             return new(index, equal, [], !index.IsKey && first == orderedBy && index.Table.Key.Orders(first));
         }
 
@@ -62,7 +62,7 @@ internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next
     }
 
     /// <summary>A flag, or a test for null, mostly holds for a large share of the rows.</summary>
-    private static int ScoreOf(Bound equal, Column column) =>
+    private static int ScoreOf(Bound equal, TableColumn column) =>
         column.Type == typeof(bool)
         || equal.Other is Microsoft.EntityFrameworkCore.Query.SqlExpressions.SqlConstantExpression { Value: null }
             ? 2

@@ -20,7 +20,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
     /// <summary>Whether the rows come in the order of that first key.</summary>
     public bool IsSorted { get; private set; }
 
-    public static Cursor Filtered(Cursor rows, Func<QueryRun, bool>? test) =>
+    public static Cursor Filtered(Cursor rows, Func<PlanRun, bool>? test) =>
         test is null ? rows : run => rows(run).Where(_ => test(run));
 
     public Cursor Plan()
@@ -28,7 +28,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
         SelectExpression select = scope.Select;
         List<Part> parts = [.. select.Tables.Select(Describe)];
         unread.UnionWith(parts.Select(part => part.Table.Alias));
-        SqlExpression[] where = [.. pushed, .. Conditions.Split(select.Predicate)];
+        SqlExpression[] where = [.. pushed, .. TableBounds.Split(select.Predicate)];
 
         // A right join adds rows late, so no condition of the WHERE clause may be tested before it. Nor may a random one
         // be tested for a parent instead of each row.
@@ -68,7 +68,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
         bool needsMatch =
             table is LeftJoinExpression
             && !scope.Select.Tables.Any(one => one is RightJoinExpression or FullJoinExpression)
-            && Conditions
+            && TableBounds
                 .Split(scope.Select.Predicate)
                 .Any(one =>
                     one
@@ -82,7 +82,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
                 );
         return new(
             own,
-            [.. Conditions.Split((table as PredicateJoinExpressionBase)?.JoinPredicate)],
+            [.. TableBounds.Split((table as PredicateJoinExpressionBase)?.JoinPredicate)],
             keepsLeft && !needsMatch,
             table is RightJoinExpression or FullJoinExpression
         );
@@ -97,7 +97,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
     /// <summary>The table comes next that the narrowest key or index can reach, and else one that is joined to those so far.</summary>
     private (int Index, bool IsJoined) ScoreOf(Part part)
     {
-        Conditions conditions = new(scope.Context, part.Table.Alias, ReadyWith(part));
+        TableBounds conditions = new(scope.Context, part.Table.Alias, ReadyWith(part));
         return (
             IndexChoice.Best(part.Table.Table!, conditions, orderedBy: null).Score,
             conditions.Equalities.Any(one => scope.Context.AliasesIn(one.Other).Count > 0)

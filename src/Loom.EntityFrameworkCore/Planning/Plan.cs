@@ -75,7 +75,7 @@ internal sealed class Plan
     public Table? Target { get; }
 
     /// <summary>The columns that an update sets, or null for a delete.</summary>
-    public Column[]? Setters { get; }
+    public TableColumn[]? Setters { get; }
 
     /// <summary>Whether all that it reads is one row, by its primary key.</summary>
     public bool ReadsOneRow { get; }

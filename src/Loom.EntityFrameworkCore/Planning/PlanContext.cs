@@ -11,7 +11,7 @@ internal sealed class PlanContext
     private readonly OrderedDictionary<string, SqlParameterExpression> parameters = [];
     private readonly StringBuilder text = new();
 
-    /// <summary>The parameters, in the order of <c>QueryRun.Arguments</c>.</summary>
+    /// <summary>The parameters, in the order of <c>PlanRun.Arguments</c>.</summary>
     public IEnumerable<SqlParameterExpression> Parameters => parameters.Values;
 
     public int Slots { get; private set; }

@@ -48,12 +48,12 @@ internal static class ScalarPlanner
     }
 
     /// <summary>Returns the function that says whether all conditions are true, or null if there are none.</summary>
-    public static Func<QueryRun, bool>? PlanTest(this Scope scope, IEnumerable<SqlExpression> conditions)
+    public static Func<PlanRun, bool>? PlanTest(this Scope scope, IEnumerable<SqlExpression> conditions)
     {
         Eval[] tests = scope.Plan(conditions);
         return tests.Length == 0 ? null : Holds;
 
-        bool Holds(QueryRun run)
+        bool Holds(PlanRun run)
         {
             foreach (Eval test in tests)
             {

@@ -33,9 +33,9 @@ internal static class SelectPlanner
         Eval[] projection = project?.Invoke(scope) ?? scope.Plan(select.Projection.Select(one => one.Expression));
         Eval[] groupKeys = scope.Plan(select.GroupBy);
         Eval[] sortKeys = scope.Plan(orderings.Select(one => one.Expression));
-        Func<QueryRun, bool>? having = scope.PlanTest(select.Having is null ? [] : [select.Having]);
-        Func<QueryRun, int>? limit = CountOf(scope, select.Limit);
-        Func<QueryRun, int>? offset = CountOf(scope, select.Offset);
+        Func<PlanRun, bool>? having = scope.PlanTest(select.Having is null ? [] : [select.Having]);
+        Func<PlanRun, int>? limit = CountOf(scope, select.Limit);
+        Func<PlanRun, int>? offset = CountOf(scope, select.Offset);
         int[] slots = scope.Slots;
 
         if (groupKeys.Length > 0 || scope.Aggregates.Count > 0)
@@ -79,7 +79,7 @@ internal static class SelectPlanner
         };
     }
 
-    private static Func<QueryRun, int>? CountOf(Scope scope, SqlExpression? count)
+    private static Func<PlanRun, int>? CountOf(Scope scope, SqlExpression? count)
     {
         Eval? value = count is null ? null : scope.Plan(count);
         return value is null ? null : run => (int)Math.Clamp(Values.AsLong(value(run) ?? 0), 0, int.MaxValue);

@@ -10,7 +10,7 @@ namespace Loom.EntityFrameworkCore.Planning;
 /// <param name="conditions">What its rows must pass.</param>
 /// <param name="repeats">Whether it is read again for each outer row.</param>
 /// <param name="order">The order that would spare the query a sort, or null.</param>
-internal sealed class SourcePlanner(ScopeTable table, Conditions conditions, bool repeats, OrderingExpression? order)
+internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bool repeats, OrderingExpression? order)
 {
     private readonly Scope scope = table.Owner;
 
@@ -49,7 +49,7 @@ internal sealed class SourcePlanner(ScopeTable table, Conditions conditions, boo
 
     private Source OfTable(Table stored)
     {
-        Column? orderedBy =
+        TableColumn? orderedBy =
             order?.Expression is ColumnExpression key && key.TableAlias == table.Alias ? stored[key.Name] : null;
         IndexChoice choice = IndexChoice.Best(stored, conditions, orderedBy);
 
@@ -164,8 +164,8 @@ internal sealed class SourcePlanner(ScopeTable table, Conditions conditions, boo
                 {
                     pushed.Add(
                         bound.Kind == BoundKind.Same
-                            ? Conditions.Same(column, bound.Other)
-                            : Conditions.Binary(ExpressionType.Equal, column, bound.Other)
+                            ? TableBounds.Same(column, bound.Other)
+                            : TableBounds.Binary(ExpressionType.Equal, column, bound.Other)
                     );
                     isPushed |= DependsOnOuterRow(bound);
                 }

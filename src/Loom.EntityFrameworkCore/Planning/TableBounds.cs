@@ -31,7 +31,7 @@ internal enum BoundKind
 internal sealed record Bound(SqlExpression Own, BoundKind Kind, SqlExpression Other)
 {
     /// <summary>Returns whether it limits a column so that an index on that column may serve it.</summary>
-    public bool Limits(Column column)
+    public bool Limits(TableColumn column)
     {
         // C# widens a small integer before it compares, which keeps the order.
         SqlExpression own =
@@ -54,7 +54,7 @@ internal sealed record Bound(SqlExpression Own, BoundKind Kind, SqlExpression Ot
     }
 
     /// <summary>A number of another kind has another encoding, and 1.5 has none among integers.</summary>
-    private static bool HasFormOf(Column column, SqlExpression value)
+    private static bool HasFormOf(TableColumn column, SqlExpression value)
     {
         Type? type = value.TypeMapping is { Converter: not null } mapping ? Values.StoredTypeOf(mapping) : value.Type;
         return value is SqlConstantExpression { Value: null }
@@ -64,12 +64,12 @@ internal sealed record Bound(SqlExpression Own, BoundKind Kind, SqlExpression Ot
 }
 
 /// <summary>Finds the bounds that some conditions set for the rows of one table.</summary>
-internal sealed class Conditions
+internal sealed class TableBounds
 {
     private readonly PlanContext plan;
     private readonly string alias;
 
-    public Conditions(PlanContext plan, string alias, IEnumerable<SqlExpression> conditions)
+    public TableBounds(PlanContext plan, string alias, IEnumerable<SqlExpression> conditions)
     {
         this.plan = plan;
         this.alias = alias;

@@ -21,7 +21,7 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
     /// <summary>Draws the numbers for all new rows at the same time, so that they cost one round trip.</summary>
     public async Task ReserveAsync(IEnumerable<IUpdateEntry> entries)
     {
-        IEnumerable<Column> needs =
+        IEnumerable<TableColumn> needs =
             from entry in entries
             where entry.EntityState == EntityState.Added && !entry.EntityType.IsMappedToJson()
             from mapping in entry.EntityType.GetTableMappings()
@@ -31,7 +31,7 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
                 && column.Source.FindColumnMapping(entry.EntityType) is { } own
                 && entry.IsStoreGenerated(own.Property)
             select column;
-        IGrouping<string, Column>[] counters = [.. needs.GroupBy(NameOf)];
+        IGrouping<string, TableColumn>[] counters = [.. needs.GroupBy(NameOf)];
         (long, long)[] drawn = await Task.WhenAll(
                 counters.Select(counter => DrawAsync(counter.First(), counter.Count()))
             )
@@ -42,7 +42,7 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
         }
     }
 
-    public async ValueTask<long> NextAsync(Column column)
+    public async ValueTask<long> NextAsync(TableColumn column)
     {
         string name = NameOf(column);
         if (!blocks.TryGetValue(name, out (long Next, long Last) block) || block.Next > block.Last)
@@ -57,7 +57,7 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
     }
 
     /// <summary>Returns the columns that share a counter. Those are several if each type of a hierarchy has a table with all its columns.</summary>
-    private static Column[] SharersOf(Column column)
+    private static TableColumn[] SharersOf(TableColumn column)
     {
         IProperty property = column.Source.PropertyMappings[0].Property;
         return
@@ -74,16 +74,16 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
             : [column];
     }
 
-    private string NameOf(Column column)
+    private string NameOf(TableColumn column)
     {
-        Column first = SharersOf(column)[0];
+        TableColumn first = SharersOf(column)[0];
         return column.Default.Sequence is { } sequence
             ? $"{database.Name}/.sequences/{sequence.Name}"
             : $"{database.Name}/{Table.Of(first.Source.Table).Name}/{first.Name}";
     }
 
     /// <summary>Draws numbers above the counter and above the highest key, so that rows with given ids need no setval.</summary>
-    private async Task<(long First, long Last)> DrawAsync(Column column, int count)
+    private async Task<(long First, long Last)> DrawAsync(TableColumn column, int count)
     {
         string key = IdBlocks.KeyOf(NameOf(column));
         for (long step = count; ; )
@@ -121,7 +121,7 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
         }
     }
 
-    private static long HighestOf(Column column, Snapshot stored) =>
+    private static long HighestOf(TableColumn column, Snapshot stored) =>
         column.Default.Sequence is not null
             ? 0
             : SharersOf(column)

@@ -17,9 +17,9 @@ internal sealed class RowCommand
     private readonly IReadOnlyModificationCommand source;
     private readonly Table table;
     private readonly EntityState state;
-    private readonly Dictionary<Column, object?> values = [];
-    private readonly Dictionary<Column, object?> expected = [];
-    private readonly List<(Column Column, object?[] Path, string Json)> patches = [];
+    private readonly Dictionary<TableColumn, object?> values = [];
+    private readonly Dictionary<TableColumn, object?> expected = [];
+    private readonly List<(TableColumn Column, object?[] Path, string Json)> patches = [];
     private readonly List<IColumnModification> readBack = [];
     private bool hasNewId;
     private TableRow? written;
@@ -66,8 +66,8 @@ internal sealed class RowCommand
         }
 
         // EF Core sends only the changed part of a document, so two writers of different parts both succeed.
-        Dictionary<Column, object?> changed = patches.Count == 0 ? values : new(values);
-        foreach ((Column column, object?[] path, string json) in patches)
+        Dictionary<TableColumn, object?> changed = patches.Count == 0 ? values : new(values);
+        foreach ((TableColumn column, object?[] path, string json) in patches)
         {
             changed[column] = JsonPaths.Set((string?)row[column], path, json);
         }
@@ -94,7 +94,7 @@ internal sealed class RowCommand
     {
         foreach (IColumnModification modification in source.ColumnModifications)
         {
-            Column column = table[modification.ColumnName];
+            TableColumn column = table[modification.ColumnName];
             RelationalTypeMapping? mapping = modification.TypeMapping;
             if (modification.IsCondition)
             {
@@ -127,7 +127,7 @@ internal sealed class RowCommand
         }
 
         // The columns of the other types in the table get their defaults too.
-        foreach (Column column in state == EntityState.Added ? table.Columns : [])
+        foreach (TableColumn column in state == EntityState.Added ? table.Columns : [])
         {
             if (!values.ContainsKey(column) && column.Default.Kind != DefaultKind.Counter)
             {
@@ -137,12 +137,12 @@ internal sealed class RowCommand
     }
 
     /// <summary>An entity keeps a time or a number as it was given, and its row has that rounded.</summary>
-    private static object? Stored(Column column, object? original) =>
+    private static object? Stored(TableColumn column, object? original) =>
         original is decimal or DateTime or DateTimeOffset or TimeOnly or TimeSpan
             ? column.Limits.Fit(original)
             : original;
 
-    private async ValueTask<object?> GenerateAsync(Column column, IdPool ids)
+    private async ValueTask<object?> GenerateAsync(TableColumn column, IdPool ids)
     {
         if (column.Default.Kind != DefaultKind.Counter)
         {

@@ -78,7 +78,7 @@ internal sealed class Saver(
 
     /// <summary>Writes all rows, or none. It returns null, or the first command whose row has changed.</summary>
     private static async Task<RowCommand?> TryWriteAsync(
-        Session session,
+        DbSession session,
         List<RowCommand> commands,
         AddedWrites? added,
         CommandLimits limits

@@ -1,12 +1,15 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Loom.Core.Model;
 using Loom.Core.Records;
+using Loom.Core.Runtime;
 using Loom.Core.Transactions;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
 using Loom.EntityFrameworkCore.Transactions;
+using Loom.Store.Access;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
 
@@ -19,6 +22,8 @@ internal sealed class DatabaseSchema(LoomDatabase database)
 {
     private static readonly ConditionalWeakTable<LoomDatabase, DatabaseSchema> All = [];
 
+    private static readonly TimeSpan MaxStartWait = TimeSpan.FromMinutes(5);
+
     private readonly ConditionalWeakTable<IModel, object> defined = [];
     private readonly SemaphoreSlim turn = new(1);
 
@@ -28,13 +33,26 @@ internal sealed class DatabaseSchema(LoomDatabase database)
 
     public bool IsDefined(IModel model) => defined.TryGetValue(model, out _);
 
+    /// <summary>Opens the store if its host has not started yet, and waits until the replica has all acknowledged writes.</summary>
+    public async Task ReachClusterAsync(CancellationToken ct)
+    {
+        await database.Store.OpenEarlyAsync(ct).ConfigureAwait(false);
+        long startedAt = Stopwatch.GetTimestamp();
+        _ = await Retries.RunAsync(() => Store.ReadBarrierAsync(ct), PauseAfter, ct).ConfigureAwait(false);
+
+        // An error would end the start of an application whose other servers are only a little late.
+        TimeSpan? PauseAfter(LoomException error, int tries) =>
+            error.IsTransient && HostWork.IsCurrent && Stopwatch.GetElapsedTime(startedAt) < MaxStartWait
+                ? TimeSpan.FromMilliseconds(200)
+                : null;
+    }
+
     /// <summary>Returns whether the database has a table.</summary>
-    public async Task<bool> ExistsAsync(CancellationToken ct) =>
-        (
-            await Store
-                .RangeAsync(StoredShape.Query(database.Keys), ReadConsistency.Linearizable, ct)
-                .ConfigureAwait(false)
-        ).KeyValues.Any(IsTable);
+    public async Task<bool> ExistsAsync(CancellationToken ct)
+    {
+        await ReachClusterAsync(ct).ConfigureAwait(false);
+        return database.Store.Range(StoredShape.Query(database.Keys)).KeyValues.Any(IsTable);
+    }
 
     /// <summary>Defines the tables of a context's model.</summary>
     /// <param name="context">The context.</param>
@@ -44,7 +62,7 @@ internal sealed class DatabaseSchema(LoomDatabase database)
     public async Task<bool> DefineAsync(DbContext context, DefineMode mode, CommandLimits limits)
     {
         TransactionReads.Enter(null);
-        await Store.WaitUntilOpenAsync(limits.Token).ConfigureAwait(false);
+        await ReachClusterAsync(limits.Token).ConfigureAwait(false);
         if (!await turn.WaitAsync(limits.Timeout, limits.Token).ConfigureAwait(false))
         {
             throw new LoomDbException(
@@ -130,7 +148,6 @@ internal sealed class DatabaseSchema(LoomDatabase database)
             table,
             limits
         ));
-        await Store.ReadBarrierAsync(limits.Token).ConfigureAwait(false);
         List<string> reasons = [];
         foreach (TableDefinition table in tables)
         {

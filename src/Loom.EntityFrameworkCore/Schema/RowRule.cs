@@ -11,7 +11,7 @@ internal sealed record RowRule(string Name, Func<TableRow, RowView, bool> Holds)
 {
     public static IEnumerable<RowRule> AllOf(Table table)
     {
-        foreach (Column column in table.Columns.Except(table.Key.Columns))
+        foreach (TableColumn column in table.Columns.Except(table.Key.Columns))
         {
             if (!column.IsNullable)
             {
@@ -49,7 +49,7 @@ internal sealed record RowRule(string Name, Func<TableRow, RowView, bool> Holds)
         }
     }
 
-    private static bool Fits(Column column, TableRow row)
+    private static bool Fits(TableColumn column, TableRow row)
     {
         try
         {

@@ -20,7 +20,7 @@ namespace Loom.EntityFrameworkCore.Schema;
 /// <param name="updatesExisting">Whether tables that exist get new and changed rows too.</param>
 internal sealed class Seeding(
     Table[] tables,
-    List<(Table Table, Dictionary<Column, object?> Values)> seeds,
+    List<(Table Table, Dictionary<TableColumn, object?> Values)> seeds,
     bool updatesExisting
 ) : Statement
 {
@@ -34,10 +34,10 @@ internal sealed class Seeding(
     public Transaction Marks => new(conditions, marks, []);
 
     /// <summary>Only the model that EF Core builds for migrations has the rows of <c>HasData</c>.</summary>
-    public static List<(Table Table, Dictionary<Column, object?> Values)> SeedsOf(DbContext context)
+    public static List<(Table Table, Dictionary<TableColumn, object?> Values)> SeedsOf(DbContext context)
     {
         IModel design = context.GetService<IDesignTimeModel>().Model;
-        List<(Table, Dictionary<Column, object?>)> seeds = [];
+        List<(Table, Dictionary<TableColumn, object?>)> seeds = [];
         if (!design.GetEntityTypes().Any(one => one.GetSeedData().Any()))
         {
             return seeds;
@@ -88,7 +88,7 @@ internal sealed class Seeding(
         }
 
         foreach (
-            (Table table, Dictionary<Column, object?> values) in seeds.Where(one =>
+            (Table table, Dictionary<TableColumn, object?> values) in seeds.Where(one =>
                 updatesExisting || created.Contains(one.Table)
             )
         )
@@ -100,7 +100,7 @@ internal sealed class Seeding(
         return created.Count;
     }
 
-    private void Seed(Workspace workspace, Table table, Dictionary<Column, object?> given)
+    private void Seed(Workspace workspace, Table table, Dictionary<TableColumn, object?> given)
     {
         TableRow seed = TableRow.Create(
             table,
@@ -113,7 +113,10 @@ internal sealed class Seeding(
         TableRow? before = workspace.Stored.Read(new(KeyRange.Single(key))).KeyValues is [var kept]
             ? new(table, seed.Id, kept.Value, 0)
             : null;
-        Column[] changed = [.. given.Keys.Where(one => before is null || !ValueEquality.Same(before[one], seed[one]))];
+        TableColumn[] changed =
+        [
+            .. given.Keys.Where(one => before is null || !ValueEquality.Same(before[one], seed[one])),
+        ];
         if (changed.Length == 0)
         {
             return;
@@ -145,7 +148,7 @@ internal sealed class Seeding(
         }
     }
 
-    private static object? GeneratedFor(Column column) =>
+    private static object? GeneratedFor(TableColumn column) =>
         column.Default.Kind == DefaultKind.Counter ? column.Missing : column.Default.Next(column.Type);
 
     private KeyValue? Read(Workspace workspace, byte[] key)

@@ -72,7 +72,6 @@ internal static class TableShapes
             ? next with
             {
                 Table = united,
-                Stamp = null,
             }
             : null;
     }
@@ -91,7 +90,7 @@ internal static class TableShapes
 
         ValueShape rows = stored.Versions[Version];
         Dictionary<string, MemberShape> known = rows.Types[0].Members!.ToDictionary(one => one.Name);
-        Column[] added = Array.FindAll(table.Columns, column => !known.ContainsKey(column.Name));
+        TableColumn[] added = Array.FindAll(table.Columns, column => !known.ContainsKey(column.Name));
         IEnumerable<string> removed = table.Source.EntityTypeMappings.SelectMany(one =>
             one.TypeBase.FindAnnotation(RemovedColumns)?.Value is string names ? names.Split('\n') : []
         );
@@ -101,7 +100,7 @@ internal static class TableShapes
         }
 
         foreach (
-            Column column in added.Where(one =>
+            TableColumn column in added.Where(one =>
                 one.Default.Kind is DefaultKind.Time or DefaultKind.NewGuid or DefaultKind.Counter && !one.IsNullable
             )
         )
@@ -114,7 +113,7 @@ internal static class TableShapes
         )
         {
             MemberShape before = known[member.Name];
-            Column column = table[member.Name];
+            TableColumn column = table[member.Name];
             string form = FormOf(column).TrimEnd('?');
             string[] forms = Array.ConvertAll(rows.Types[before.Type!.Value].Forms, one => one.TrimEnd('?'));
             if (!forms.Contains(form) && !Array.TrueForAll(forms, one => ShapeForms.Holds(form, one)))
@@ -128,9 +127,9 @@ internal static class TableShapes
         }
     }
 
-    private static string[] NamesOf(Column[] columns) => Array.ConvertAll(columns, column => column.Name);
+    private static string[] NamesOf(TableColumn[] columns) => Array.ConvertAll(columns, column => column.Name);
 
-    private static string FormOf(Column column) =>
+    private static string FormOf(TableColumn column) =>
         column.IsJson
             ? ShapeForms.Any
             : ShapeForms.OfValue(column.Type) + (column.IsNullable && column.Type.IsValueType ? "?" : "");

@@ -47,7 +47,9 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
     {
         try
         {
-            await Connection.Loom.Session.Database.Store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+            LoomStore store = Connection.Loom.Session.Database.Store;
+            await store.OpenEarlyAsync(cancellationToken).ConfigureAwait(false);
+            await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (Exception error) when (error is LoomException or ObjectDisposedException)

@@ -11,12 +11,12 @@ internal sealed class ColumnLimits
     private const int TickDigits = 7;
     private const int MaxDecimalDigits = 28;
 
-    private readonly Column column;
+    private readonly TableColumn column;
     private readonly int? scale;
     private readonly long tickUnit = 1;
     private readonly bool isDate;
 
-    public ColumnLimits(Column column)
+    public ColumnLimits(TableColumn column)
     {
         RelationalTypeMapping mapping = column.Source.StoreTypeMapping;
         this.column = column;

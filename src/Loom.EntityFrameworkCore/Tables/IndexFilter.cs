@@ -15,10 +15,10 @@ internal sealed partial class IndexFilter
 {
     private const int MaxTokens = 200;
 
-    private readonly Column[] columns;
+    private readonly TableColumn[] columns;
     private readonly Queue<string> tokens;
 
-    private IndexFilter(string sql, Column[] columns)
+    private IndexFilter(string sql, TableColumn[] columns)
     {
         this.columns = columns;
         tokens = new(Token().Matches(sql).Select(match => match.Groups[1].Value));
@@ -29,7 +29,7 @@ internal sealed partial class IndexFilter
     /// <param name="columns">The columns of the table.</param>
     /// <param name="indexed">The columns of the index.</param>
     /// <exception cref="FormatException">Loom cannot compute the filter.</exception>
-    public static Term? Parse(string sql, Column[] columns, Column[] indexed)
+    public static Term? Parse(string sql, TableColumn[] columns, TableColumn[] indexed)
     {
         IndexFilter parser = new(sql, columns);
         if (parser.tokens.Count == 0)
@@ -54,16 +54,17 @@ internal sealed partial class IndexFilter
 
     private static Term Not(Term term) => new(TermKind.Not, term);
 
-    private static Term IsNull(Column column) =>
+    private static Term IsNull(TableColumn column) =>
         new(TermKind.In, column.IsJson ? column.Member : column.Term) { Values = [Scalar.Null] };
 
     private static FormatException Unexpected(string token) => new($"it has {token} where Loom expects something else");
 
     /// <summary>A comparison with null is neither true nor false.</summary>
-    private static Truth Known(Column column, Term holds) =>
+    private static Truth Known(TableColumn column, Term holds) =>
         new(new(TermKind.And, Not(IsNull(column)), holds), new(TermKind.And, Not(IsNull(column)), Not(holds)));
 
-    private static Term Is(Column column, params Scalar[] values) => new(TermKind.In, column.Term) { Values = values };
+    private static Term Is(TableColumn column, params Scalar[] values) =>
+        new(TermKind.In, column.Term) { Values = values };
 
     // A cast of PostgreSQL behind a token is skipped.
     [GeneratedRegex(
@@ -108,13 +109,13 @@ internal sealed partial class IndexFilter
         }
 
         string name = Next().Trim('"', '[', ']', '`');
-        Column column = Array.Find(columns, one => one.Name == name)
+        TableColumn column = Array.Find(columns, one => one.Name == name)
             ?? Array.Find(columns, one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             ?? throw new FormatException($"{name} is no column of the table");
         return Takes("IS") ? ReadIs(column) : ReadComparison(column);
     }
 
-    private Truth ReadIs(Column column)
+    private Truth ReadIs(TableColumn column)
     {
         bool isNegated = Takes("NOT");
         Term holds = Takes("NULL") ? IsNull(column) : Is(column, ReadLiteral(column));
@@ -122,7 +123,7 @@ internal sealed partial class IndexFilter
         return isNegated ? truth.Negated() : truth;
     }
 
-    private Truth ReadComparison(Column column)
+    private Truth ReadComparison(TableColumn column)
     {
         if (Takes("NOT"))
         {
@@ -156,7 +157,7 @@ internal sealed partial class IndexFilter
         return op is "=" or "<" or "<=" ? truth : truth.Negated();
     }
 
-    private Truth ReadList(Column column)
+    private Truth ReadList(TableColumn column)
     {
         Expect("(");
         List<Scalar> values = [ReadLiteral(column)];
@@ -169,7 +170,7 @@ internal sealed partial class IndexFilter
         return Known(column, Is(column, [.. values]));
     }
 
-    private Scalar ReadLiteral(Column column)
+    private Scalar ReadLiteral(TableColumn column)
     {
         // SQL Server writes a number in parentheses.
         bool isWrapped = Takes("(");

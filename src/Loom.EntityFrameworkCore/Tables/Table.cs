@@ -10,14 +10,14 @@ internal sealed class Table
 {
     private static readonly ConditionalWeakTable<ITable, Table> All = [];
 
-    private readonly Dictionary<string, Column> byName;
+    private readonly Dictionary<string, TableColumn> byName;
     private readonly List<TableIndex> indexes = [];
 
     private Table(ITable source)
     {
         Source = source;
         Name = MapNameOf(source);
-        Columns = [.. source.Columns.Select((column, ordinal) => new Column(column, ordinal))];
+        Columns = [.. source.Columns.Select((column, ordinal) => new TableColumn(column, ordinal))];
         byName = Columns.ToDictionary(column => column.Name);
         Versions = Array.FindAll(Columns, column => column.Default.Kind == DefaultKind.RowVersion);
         indexes.Add(new(this, source.PrimaryKey!.Name, Own(source.PrimaryKey.Columns), definition: null, 0));
@@ -46,10 +46,10 @@ internal sealed class Table
     /// <summary>The name of its map, without that of the database.</summary>
     public string Name { get; }
 
-    public Column[] Columns { get; }
+    public TableColumn[] Columns { get; }
 
     /// <summary>The columns that each write of a row gives another value.</summary>
-    public Column[] Versions { get; }
+    public TableColumn[] Versions { get; }
 
     /// <summary>Its primary key, and then its indexes.</summary>
     public IReadOnlyList<TableIndex> Indexes => indexes;
@@ -62,7 +62,7 @@ internal sealed class Table
     /// <summary>The foreign keys that refer to it.</summary>
     public Reference[] Children => field ??= [.. Source.ReferencingForeignKeyConstraints.Select(Describe)];
 
-    public Column this[string name] => byName[name];
+    public TableColumn this[string name] => byName[name];
 
     public static Table Of(ITableBase source) =>
         source is ITable { PrimaryKey: not null } table
@@ -81,7 +81,7 @@ internal sealed class Table
         ];
 
     /// <summary>Returns the key or an index that has all rows, and starts with these columns.</summary>
-    public TableIndex? FindIndexOn(Column[] columns) =>
+    public TableIndex? FindIndexOn(TableColumn[] columns) =>
         indexes.Find(index => !index.IsFiltered && index.Columns.AsSpan().StartsWith(columns));
 
     public override string ToString() => Source.Name;
@@ -99,19 +99,19 @@ internal sealed class Table
     {
         Table child = Of(key.Table);
         Table parent = Of(key.PrincipalTable);
-        Column[] from = child.Own(key.Columns);
-        Column[] to = parent.Own(key.PrincipalColumns);
+        TableColumn[] from = child.Own(key.Columns);
+        TableColumn[] to = parent.Own(key.PrincipalColumns);
         TableIndex parentIndex = parent.indexes.First(one =>
             one is { IsUnique: true, IsFiltered: false } && one.Columns.SequenceEqual(to)
         );
         return new(key.Name, from, child.FindIndexOn(from)!, parentIndex, key.OnDeleteAction);
     }
 
-    private Column[] Own(IReadOnlyList<IColumn> columns) => [.. columns.Select(column => byName[column.Name])];
+    private TableColumn[] Own(IReadOnlyList<IColumn> columns) => [.. columns.Select(column => byName[column.Name])];
 
     private void AddIndex(ITableIndex index)
     {
-        Column[] columns = Own(index.Columns);
+        TableColumn[] columns = Own(index.Columns);
 
         // The validator lets only a plain index on JSON pass, which changes no result.
         if (Array.Exists(columns, column => column.IsJson))
@@ -128,7 +128,7 @@ internal sealed class Table
         }
     }
 
-    private Term? ParseFilter(string index, string sql, Column[] columns)
+    private Term? ParseFilter(string index, string sql, TableColumn[] columns)
     {
         try
         {
@@ -143,7 +143,7 @@ internal sealed class Table
         }
     }
 
-    private void AddIndex(string name, Column[] columns, bool isUnique, Term? filter = null) =>
+    private void AddIndex(string name, TableColumn[] columns, bool isUnique, Term? filter = null) =>
         indexes.Add(new(this, name, columns, TableIndex.Define(name, columns, isUnique, filter), indexes.Count));
 }
 
@@ -155,7 +155,7 @@ internal sealed class Table
 /// <param name="OnDelete">What the delete of a parent does to its children.</param>
 internal sealed record Reference(
     string Name,
-    Column[] Columns,
+    TableColumn[] Columns,
     TableIndex ChildIndex,
     TableIndex ParentIndex,
     ReferentialAction OnDelete

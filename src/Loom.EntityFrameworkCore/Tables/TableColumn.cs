@@ -7,11 +7,11 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace Loom.EntityFrameworkCore.Tables;
 
 /// <summary>A column, which is a member of each row's JSON.</summary>
-internal sealed class Column
+internal sealed class TableColumn
 {
     private readonly Func<Scalar, object> read;
 
-    public Column(IColumn source, int ordinal)
+    public TableColumn(IColumn source, int ordinal)
     {
         RelationalTypeMapping mapping = source.StoreTypeMapping;
         Source = source;

@@ -10,7 +10,7 @@ namespace Loom.EntityFrameworkCore.Tables;
 /// </remarks>
 internal sealed class TableIndex
 {
-    public TableIndex(Table table, string name, Column[] columns, IndexDefinition? definition, int ordinal)
+    public TableIndex(Table table, string name, TableColumn[] columns, IndexDefinition? definition, int ordinal)
     {
         Table = table;
         Name = name;
@@ -27,7 +27,7 @@ internal sealed class TableIndex
     /// <summary>Its name in the model.</summary>
     public string Name { get; }
 
-    public Column[] Columns { get; }
+    public TableColumn[] Columns { get; }
 
     /// <summary>Its definition in the store's catalog, or null for the primary key.</summary>
     public IndexDefinition? Definition { get; }
@@ -48,7 +48,8 @@ internal sealed class TableIndex
     public bool IsFiltered => Definition?.Selector.Where is not null;
 
     /// <summary>Returns whether a column has the order of queries here. Keys hold text by its bytes instead.</summary>
-    public bool Orders(Column column) => column.Form != KeyForms.String || (!IsKey && column.Type == typeof(string));
+    public bool Orders(TableColumn column) =>
+        column.Form != KeyForms.String || (!IsKey && column.Type == typeof(string));
 
     /// <summary>Encodes the values of its first columns.</summary>
     public byte[] Encode(ReadOnlySpan<object?> values)
@@ -88,7 +89,7 @@ internal sealed class TableIndex
     public override string ToString() => $"{Name} ({string.Join(", ", Columns.Select(one => one.Name))})";
 
     /// <summary>Defines an index. Its name in the catalog may differ from that in the model, which has fewer rules.</summary>
-    public static IndexDefinition Define(string name, Column[] columns, bool isUnique, Term? filter)
+    public static IndexDefinition Define(string name, TableColumn[] columns, bool isUnique, Term? filter)
     {
         const int MaxNameChars = 100;
         string allowed = new StringBuilder(name).Replace('/', '_').Replace('.', '_').ToString();

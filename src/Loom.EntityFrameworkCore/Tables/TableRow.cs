@@ -32,11 +32,11 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
 
     public long Bytes => 200 + id.Length + stored.Length + (8L * table.Columns.Length);
 
-    public object? this[Column column] => TryFind(column, out Scalar value) ? column.Read(value) : column.Missing;
+    public object? this[TableColumn column] => TryFind(column, out Scalar value) ? column.Read(value) : column.Missing;
 
     /// <summary>Creates a row. A column that the values lack is null.</summary>
     /// <exception cref="LoomDbException">A value does not fit its column.</exception>
-    public static TableRow Create(Table table, IReadOnlyDictionary<Column, object?> values)
+    public static TableRow Create(Table table, IReadOnlyDictionary<TableColumn, object?> values)
     {
         object?[] fitted = Array.ConvertAll(table.Columns, column =>
             column.Limits.Fit(values.GetValueOrDefault(column))
@@ -45,7 +45,7 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
         using (Utf8JsonWriter writer = new(buffer, StoredJson.WriterOptions))
         {
             writer.WriteStartObject();
-            foreach (Column column in table.Columns)
+            foreach (TableColumn column in table.Columns)
             {
                 Write(writer, column, fitted[column.Ordinal]);
             }
@@ -57,11 +57,11 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
         return new(table, id, buffer.WrittenSpan.ToArray(), Uncommitted);
     }
 
-    public object?[] ValuesOf(Column[] columns) => Array.ConvertAll(columns, column => this[column]);
+    public object?[] ValuesOf(TableColumn[] columns) => Array.ConvertAll(columns, column => this[column]);
 
     /// <summary>Returns the row with some columns changed. All other members stay, also those that this model lacks.</summary>
     /// <exception cref="LoomDbException">A value does not fit its column.</exception>
-    public TableRow With(IReadOnlyDictionary<Column, object?> values)
+    public TableRow With(IReadOnlyDictionary<TableColumn, object?> values)
     {
         ArrayBufferWriter<byte> buffer = new(stored.Length + 512);
         using (Utf8JsonWriter writer = new(buffer, StoredJson.WriterOptions))
@@ -85,7 +85,7 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
                 }
             }
 
-            foreach ((Column column, object? value) in values)
+            foreach ((TableColumn column, object? value) in values)
             {
                 if (!TryFind(column, out _))
                 {
@@ -99,7 +99,7 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
         return new(table, id, buffer.WrittenSpan.ToArray(), Uncommitted);
     }
 
-    private static void Write(Utf8JsonWriter writer, Column column, object? value)
+    private static void Write(Utf8JsonWriter writer, TableColumn column, object? value)
     {
         writer.WritePropertyName(column.Name);
         if (column.IsJson && value is string document)
@@ -112,7 +112,7 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
         }
     }
 
-    private bool TryFind(Column column, out Scalar value)
+    private bool TryFind(TableColumn column, out Scalar value)
     {
         places ??= new (int, int)[table.Columns.Length];
         if (places[column.Ordinal].Start == 0)
@@ -133,12 +133,12 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
     }
 
     /// <summary>Finds the column of a member. Rows mostly have the order of the model, so the search starts behind the last.</summary>
-    private Column? ColumnOf(in JsonItem member, ref int next)
+    private TableColumn? ColumnOf(in JsonItem member, ref int next)
     {
-        Column[] columns = table.Columns;
+        TableColumn[] columns = table.Columns;
         for (int i = 0; i < columns.Length; i++)
         {
-            Column column = columns[next + i < columns.Length ? next + i : next + i - columns.Length];
+            TableColumn column = columns[next + i < columns.Length ? next + i : next + i - columns.Length];
             if (member.IsNamedBy(column.Member, json))
             {
                 next = column.Ordinal + 1;

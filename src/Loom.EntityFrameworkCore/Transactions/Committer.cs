@@ -183,8 +183,8 @@ internal sealed class Committer(LoomDatabase database, Statement statement, Comm
             return [];
         }
 
-        KeyRange[] ranges = [.. LockEntry.RangesOf(database, missing.Select(one => one.Lock))];
-        LockTable others = new(LockEntry.Read(ranges, workspace.Stored.Read));
+        KeyRange[] ranges = [.. RowLockEntry.RangesOf(database, missing.Select(one => one.Lock))];
+        LockTable others = new(RowLockEntry.Read(ranges, workspace.Stored.Read));
         return
             (runs > MaxLargeRuns && missing.Count > LargeLocks)
             || missing.Exists(one => others.Overlapping(one.Lock).Any())

@@ -7,7 +7,7 @@ using Loom.EntityFrameworkCore.Writes;
 namespace Loom.EntityFrameworkCore.Transactions;
 
 /// <summary>Runs the statements of one connection: in its transaction if it has one, and otherwise each in a commit of its own.</summary>
-internal sealed class Session(LoomDatabase database)
+internal sealed class DbSession(LoomDatabase database)
 {
     public LoomDatabase Database => database;
 

@@ -129,7 +129,7 @@ internal sealed class HeldLocks(LoomDatabase database)
         held.ContainsKey(wanted) || held.ContainsKey(wanted with { Id = RowLock.Whole });
 
     private Operation DeleteOf(RowLock one) =>
-        new DeleteOperation(KeyRange.Single(new LockEntry(one, owner, 0).KeyIn(database)));
+        new DeleteOperation(KeyRange.Single(new RowLockEntry(one, owner, 0).KeyIn(database)));
 
     private void ReturnLease()
     {
@@ -145,7 +145,7 @@ internal sealed class HeldLocks(LoomDatabase database)
             return 1;
         }
 
-        LockTable table = Look(LockEntry.RangesOf(database, locks), out _);
+        LockTable table = Look(RowLockEntry.RangesOf(database, locks), out _);
         int waits = Array.FindIndex(locks, one => table.Before(new(one, owner, revision)).Any());
         return waits < 0 ? locks.Length : waits + 1;
     }
@@ -154,52 +154,64 @@ internal sealed class HeldLocks(LoomDatabase database)
     private LockTable Look(IEnumerable<KeyRange> ranges, out Revision revision)
     {
         Revision now = revision = database.LocalRevision;
-        List<LockEntry> others = LockEntry.Read(ranges, query => database.Store.Range(query with { Revision = now }));
+        List<RowLockEntry> others = RowLockEntry.Read(ranges, query =>
+            database.Store.Range(query with { Revision = now })
+        );
         others.RemoveAll(one => one.Owner == owner);
         return new(
-            others.Count == 0 ? [] : [.. others, .. held.Select(one => new LockEntry(one.Key, owner, one.Value))]
+            others.Count == 0 ? [] : [.. others, .. held.Select(one => new RowLockEntry(one.Key, owner, one.Value))]
         );
     }
 
+    /// <summary>Joins the queues. If the lease has expired, it takes another, and the commit checks the rows of the lost locks.</summary>
     private async Task EnterAsync(RowLock[] locks, CancellationToken ct)
     {
-        lease ??= LockLease.Rent(database.Store);
-        try
+        const int MaxLeases = 3;
+        for (int leases = 1; ; leases++)
         {
-            LeaseId id = await lease.IdAsync(ct).ConfigureAwait(false);
-            Operation[] puts = Array.ConvertAll(locks, Operation (one) =>
-                new PutOperation(new LockEntry(one, owner, 0).KeyIn(database), default) { Lease = id }
-            );
-            TransactionResult result = await database
-                .Store.TransactAsync(new([], puts, []), null, ct)
-                .ConfigureAwait(false);
-            Array.ForEach(locks, one => held[one] = result.Revision.Number);
-        }
-        catch (Exception error)
-        {
-            // The entries may still arrive, and only the end of their lease is sure to come after that.
-            lease.Retire();
-            if (
-                error
-                is LoomException { Code: LoomErrorCode.LeaseNotFound }
-                    or LoomException { Outcome: WriteOutcome.Unknown }
-            )
+            lease ??= LockLease.Rent(database.Store);
+            try
             {
-                throw new LoomDbException(
-                    LoomSqlStates.SerializationFailure,
-                    "This server was cut off from its cluster, and the transaction has lost its locks. Nothing was applied. Run the whole transaction again.",
-                    error
+                LeaseId id = await lease.IdAsync(ct).ConfigureAwait(false);
+                Operation[] puts = Array.ConvertAll(locks, Operation (one) =>
+                    new PutOperation(new RowLockEntry(one, owner, 0).KeyIn(database), default) { Lease = id }
                 );
+                TransactionResult result = await database
+                    .Store.TransactAsync(new([], puts, []), null, ct)
+                    .ConfigureAwait(false);
+                Array.ForEach(locks, one => held[one] = result.Revision.Number);
+                return;
             }
-
-            throw;
+            catch (Exception error)
+            {
+                // The entries may still arrive, and only the end of their lease is sure to come after that.
+                lease.Retire();
+                bool hasExpired = error is LoomException { Code: LoomErrorCode.LeaseNotFound };
+                if (hasExpired && leases < MaxLeases)
+                {
+                    ReturnLease();
+                }
+                else if (hasExpired || error is LoomException { Outcome: WriteOutcome.Unknown })
+                {
+                    throw new LoomDbException(
+                        LoomSqlStates.CannotConnectNow,
+                        "The cluster has not granted the locks of a write in time. Nothing was applied. Try again.",
+                        error
+                    );
+                }
+                else
+                {
+                    throw;
+                }
+            }
         }
     }
 
-    private async Task WaitAsync(LockEntry entry, Table table, long startedAt, CommandLimits limits)
+    private async Task WaitAsync(RowLockEntry entry, Table table, long startedAt, CommandLimits limits)
     {
         while (
-            Look(LockEntry.RangesOf(database, [entry.Lock]), out Revision seen).Before(entry).ToList() is [_, ..] before
+            Look(RowLockEntry.RangesOf(database, [entry.Lock]), out Revision seen).Before(entry).ToList()
+                is [_, ..] before
         )
         {
             if (Stopwatch.GetElapsedTime(startedAt) > limits.Timeout)
@@ -224,7 +236,7 @@ internal sealed class HeldLocks(LoomDatabase database)
             }
             catch (OperationCanceledException) when (!limits.Token.IsCancellationRequested)
             {
-                if (Look([LockEntry.AllOf(database)], out _).ClosesCycle(owner))
+                if (Look([RowLockEntry.AllOf(database)], out _).ClosesCycle(owner))
                 {
                     throw new LoomDbException(
                         LoomSqlStates.DeadlockDetected,

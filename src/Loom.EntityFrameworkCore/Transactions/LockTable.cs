@@ -3,19 +3,19 @@ using Loom.EntityFrameworkCore.Writes;
 namespace Loom.EntityFrameworkCore.Transactions;
 
 /// <summary>Says who waits for whom, given the entries of some queues at one revision.</summary>
-internal sealed class LockTable(IReadOnlyCollection<LockEntry> entries)
+internal sealed class LockTable(IReadOnlyCollection<RowLockEntry> entries)
 {
-    private readonly ILookup<RowLock, LockEntry> byLock = entries.ToLookup(one => one.Lock);
-    private readonly ILookup<string, LockEntry> bySpace = entries.ToLookup(one => one.Lock.Space);
+    private readonly ILookup<RowLock, RowLockEntry> byLock = entries.ToLookup(one => one.Lock);
+    private readonly ILookup<string, RowLockEntry> bySpace = entries.ToLookup(one => one.Lock.Space);
 
-    public IEnumerable<LockEntry> Overlapping(RowLock wanted) =>
+    public IEnumerable<RowLockEntry> Overlapping(RowLock wanted) =>
         wanted.Id == RowLock.Whole
             ? bySpace[wanted.Space]
             : byLock[wanted].Concat(byLock[wanted with { Id = RowLock.Whole }]);
 
     /// <summary>Returns the entries of other transactions that must leave before an entry holds its lock.</summary>
     /// <remarks>One that itself waits for the entry's owner does not count, or a lock on a whole table would always deadlock.</remarks>
-    public IEnumerable<LockEntry> Before(LockEntry entry) =>
+    public IEnumerable<RowLockEntry> Before(RowLockEntry entry) =>
         Overlapping(entry.Lock)
             .Where(other =>
                 other.Owner != entry.Owner
@@ -29,10 +29,10 @@ internal sealed class LockTable(IReadOnlyCollection<LockEntry> entries)
     /// </summary>
     public bool ClosesCycle(string owner)
     {
-        Dictionary<string, LockEntry[]> newest = entries
+        Dictionary<string, RowLockEntry[]> newest = entries
             .GroupBy(one => one.Owner)
             .ToDictionary(own => own.Key, own => own.GroupBy(one => one.Revision).MaxBy(step => step.Key)!.ToArray());
-        if (!newest.TryGetValue(owner, out LockEntry[]? first))
+        if (!newest.TryGetValue(owner, out RowLockEntry[]? first))
         {
             return false;
         }

@@ -9,7 +9,7 @@ namespace Loom.EntityFrameworkCore.Transactions;
 /// <param name="Lock">The lock.</param>
 /// <param name="Owner">The random name of the transaction.</param>
 /// <param name="Revision">The revision that created the key. Of two entries whose locks overlap, the older goes first.</param>
-internal readonly record struct LockEntry(RowLock Lock, string Owner, long Revision)
+internal readonly record struct RowLockEntry(RowLock Lock, string Owner, long Revision)
 {
     /// <summary>Up to this many locks in one space are looked up one by one. For more, the whole space is read.</summary>
     private const int MaxLookups = 32;
@@ -37,9 +37,9 @@ internal readonly record struct LockEntry(RowLock Lock, string Owner, long Revis
         }
     }
 
-    public static List<LockEntry> Read(IEnumerable<KeyRange> ranges, Func<RangeQuery, RangeResult> read)
+    public static List<RowLockEntry> Read(IEnumerable<KeyRange> ranges, Func<RangeQuery, RangeResult> read)
     {
-        List<LockEntry> entries = [];
+        List<RowLockEntry> entries = [];
         foreach (KeyValue pair in ranges.SelectMany(range => read(new(range) { KeysOnly = true }).KeyValues))
         {
             if (Encoding.UTF8.GetString(pair.Key.Span).Split('/') is [_, _, _, [_, ..] space, var id, var owner])

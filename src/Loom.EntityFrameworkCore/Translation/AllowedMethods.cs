@@ -190,7 +190,10 @@ internal static class AllowedMethods
                         RegexTimeout
                     )
                 ),
-            ("ILike", 2 or 3) when owner == typeof(LoomDbFunctionsExtensions) => (all, run) =>
+            ("ILike", 2 or 3) when owner.Name is nameof(LoomDbFunctionsExtensions) or "NpgsqlDbFunctionsExtensions" => (
+                all,
+                run
+            ) =>
                 Values.Box(
                     Texts.Like(
                         Text(all[0]),
@@ -240,7 +243,7 @@ internal static class AllowedMethods
             .Lambda<FunctionBody>(
                 Expression.Convert(result, typeof(object)),
                 all,
-                Expression.Parameter(typeof(QueryRun))
+                Expression.Parameter(typeof(PlanRun))
             )
             .Compile();
 

@@ -5,7 +5,7 @@ using Loom.EntityFrameworkCore.Model;
 namespace Loom.EntityFrameworkCore.Translation;
 
 /// <summary>Computes a function of a query from the values of its arguments.</summary>
-internal delegate object? FunctionBody(object?[] arguments, QueryRun run);
+internal delegate object? FunctionBody(object?[] arguments, PlanRun run);
 
 /// <summary>The functions that a query can call. EF Core rebuilds the nodes of functions, so each is found by its name.</summary>
 internal static class Functions

@@ -61,7 +61,7 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
     }
 
     /// <summary>Changes some columns of a row, and gives it a new version.</summary>
-    public TableRow Update(TableRow old, IReadOnlyDictionary<Column, object?> values)
+    public TableRow Update(TableRow old, IReadOnlyDictionary<TableColumn, object?> values)
     {
         Table table = old.Table;
         if (
@@ -76,7 +76,7 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
 
         if (!table.Versions.All(values.ContainsKey))
         {
-            Dictionary<Column, object?> more = new(values);
+            Dictionary<TableColumn, object?> more = new(values);
             Array.ForEach(table.Versions, column => more.TryAdd(column, column.Default.Next(column.Type)));
             values = more;
         }
@@ -149,7 +149,7 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
         reference.OnDelete is ReferentialAction.Cascade or ReferentialAction.SetNull or ReferentialAction.SetDefault;
 
     /// <summary>Returns the values of some columns, or null if one is null or all are as in another version of the row.</summary>
-    private static object?[]? NewValues(TableRow row, TableRow? other, Column[] columns)
+    private static object?[]? NewValues(TableRow row, TableRow? other, TableColumn[] columns)
     {
         object?[] values = row.ValuesOf(columns);
         return values.Contains(null) || (other is not null && ValueEquality.Same(values, other.ValuesOf(columns)))
