@@ -25,25 +25,8 @@ public sealed class LayersTests
     ];
 
     [TestCaseSource(nameof(Projects))]
-    public void A_folder_uses_only_those_below_it((string Project, Assembly Assembly) project)
-    {
-        string[] layers = ReadLayers(project.Project);
-        IReadOnlyList<TypeUse> uses = TypeUses.Of(project.Assembly);
-        string[] folders = [.. uses.SelectMany(use => new[] { Name(use.Folder), Name(use.UsedFolder) }).Distinct()];
-        Assert.That(folders.Except(layers), Is.Empty, "folders without a layer in docs/contribute/architecture.md");
-        Assert.That(layers.Except(folders), Is.Empty, "layers in docs/contribute/architecture.md without a folder");
-
-        // The list has the highest layer first.
-        string[] broken =
-        [
-            .. uses.Where(use => Array.IndexOf(layers, Name(use.UsedFolder)) < Array.IndexOf(layers, Name(use.Folder)))
-                .Select(use =>
-                    $"{use.Type} ({Name(use.Folder)}) uses {use.UsedType} ({Name(use.UsedFolder)}), which lies above it"
-                )
-                .Order(StringComparer.Ordinal),
-        ];
-        Assert.That(broken, Is.Empty, string.Join('\n', broken));
-    }
+    public void A_folder_uses_only_those_below_it((string Project, Assembly Assembly) project) =>
+        Assert.That(Layers.FaultsOf(project.Project, project.Assembly), Is.Empty);
 
     /// <summary>A lock file lists all that a program gets with the project.</summary>
     [Test]
@@ -142,17 +125,4 @@ public sealed class LayersTests
         JsonElement frameworks = file.RootElement.GetProperty("dependencies");
         return [.. frameworks.EnumerateObject().SelectMany(one => one.Value.EnumerateObject()).Select(one => one.Name)];
     }
-
-    private static string Name(string folder) => folder.Length == 0 ? "(facade)" : folder;
-
-    /// <summary>The first column of the table below the heading of a project.</summary>
-    private static string[] ReadLayers(string project) =>
-        [
-            .. File.ReadLines(Path.Combine(TestRun.Repository, "docs", "contribute", "architecture.md"))
-                .SkipWhile(line => line != "### " + project)
-                .SkipWhile(line => !line.StartsWith("|---", StringComparison.Ordinal))
-                .Skip(1)
-                .TakeWhile(line => line.StartsWith('|'))
-                .Select(line => line.Split('|')[1].Trim()),
-        ];
 }

@@ -1,0 +1,190 @@
+using System.Globalization;
+using Loom.Core.Model;
+using Loom.EntityFrameworkCore.Tests.Support;
+using Microsoft.EntityFrameworkCore;
+using NUnit.Framework;
+
+namespace Loom.EntityFrameworkCore.Tests;
+
+/// <summary>Goal: a query uses keys and indexes, shows its plan, and stays within its memory and its time.</summary>
+public sealed class QueryTests : ShopTests
+{
+    private static readonly int[] SomeIds = [1, 2];
+
+    private static readonly (string Plan, Func<ShopDb, IQueryable> Query)[] Plans =
+    [
+        ("Seek Orders AS o by its key (Id)", db => db.Orders.Where(one => SomeIds.Contains(one.Id))),
+        ("Seek Orders AS o by the index IX_Orders_PlacedAt (PlacedAt)", db =>
+            db.Orders.Where(one => one.PlacedAt > DateTime.UtcNow.AddDays(-1))
+        ),
+        ("Seek Products AS p by the index IX_Products_Name (Name)", db =>
+            db.Products.Where(one => one.Name.StartsWith("pe"))
+        ),
+        ("Seek Customers AS c by the index IX_Customers_Email_all (Email)", db =>
+            db.Customers.Where(one => one.Email == null)
+        ),
+        ("Scan Orders AS o in the order of the index IX_Orders_PlacedAt", db =>
+            db.Orders.OrderByDescending(one => one.PlacedAt).Take(5)
+        ),
+        ("Seek Lines AS l by its key (OrderId), for each outer row", db =>
+            db.Orders.Include(one => one.Lines).ThenInclude(one => one.Product).Where(one => one.Id == 1)
+        ),
+        ("Seek Orders AS o by the index IX_Orders_CustomerId (CustomerId), for each outer row", db =>
+            db.Customers.Include(one => one.Orders.OrderBy(order => order.PlacedAt).Take(2))
+        ),
+        ("Seek Orders AS o by the index IX_Orders_CustomerId (CustomerId), for each outer row", db =>
+            db.Orders.Where(one => one.Customer!.Email == "x")
+        ),
+        ("Seek Orders AS o0 by the index IX_Orders_Number (Number), for each outer row", db =>
+            db.Orders.Where(one => db.Orders.Any(other => other.Number == one.Number))
+        ),
+        ("Scan Lines AS l, once, and keep the rows in a hash table", db =>
+            db.Products.Where(one => db.Lines.Any(line => line.Quantity == one.Stock))
+        ),
+    ];
+
+    [TestCaseSource(nameof(Plans))]
+    public void ToQueryString_shows_the_key_or_the_index((string Plan, Func<ShopDb, IQueryable> Query) one) =>
+        Assert.That(one.Query(Open()).ToQueryString(), Does.Contain(one.Plan));
+
+    [Test]
+    public async Task The_log_has_the_plan_and_no_value_of_a_parameter()
+    {
+        List<string> log = [];
+        await using ShopDb db = new(new DbContextOptionsBuilder().UseLoom(Store).LogTo(log.Add).Options);
+        string secret = "hunter2";
+
+        _ = await db.Products.Where(one => one.Name == secret).ToListAsync();
+
+        Assert.That(
+            string.Concat(log),
+            Does.Contain("-- Seek Products AS p by the index IX_Products_Name").And.Not.Contain(secret)
+        );
+    }
+
+    [Test]
+    public async Task A_query_gives_the_same_rows_while_the_store_lacks_its_index()
+    {
+        await SaveManyAsync(Enumerable.Range(0, 60).Select(i => new Product { Name = $"{"aÁb_"[i % 4]}{i % 7}" }));
+        ShopDb db = Open();
+        IQueryable<int> query = db
+            .Products.Where(one => db.Products.Count(other => other.Name == one.Name) > 2)
+            .OrderByDescending(one => one.Name)
+            .ThenBy(one => one.Id)
+            .Take(9)
+            .Select(one => one.Id);
+        List<int> before = await query.ToListAsync();
+
+        MapKeys map = new("db/Products");
+        StoredIndex index = StoredIndex.ReadAll(Store.Range(StoredIndex.Query(map.Records))).Single();
+        await Store.TransactAsync(new Transaction([], [IndexOperation.Of(IndexAction.Drop, map, index.Id)], []));
+
+        Assert.That(await query.ToListAsync(), Has.Count.EqualTo(9).And.EqualTo(before));
+    }
+
+    [Test]
+    public async Task No_function_depends_on_the_culture_of_the_server()
+    {
+        await SaveAsync(new Product { Name = "title", Price = 1.5m });
+        CultureInfo.CurrentCulture = new("tr-TR");
+
+#pragma warning disable CA1304, CA1305, CA1311 // This is what applications write.
+        string found = await Open()
+            .Products.Where(one =>
+                EF.Functions.ILike(one.Name, "T_TLE") && LoomDbFunctionsExtensions.ILike(EF.Functions, one.Name, "%IT%")
+            )
+            .Select(one => one.Name.ToUpper() + one.Price.ToString())
+            .SingleAsync();
+#pragma warning restore CA1304, CA1305, CA1311
+
+        Assert.That(found, Is.EqualTo("TITLE1.50"));
+    }
+
+    [Test]
+    public async Task A_sort_beyond_its_memory_fails_and_each_piece_of_advice_works()
+    {
+        await SaveManyAsync(Enumerable.Range(0, 1000).Select(i => new Product { Stock = -i }));
+        ShopDb db = Open(loom => loom.MaxQueryBytes(100_000));
+
+        LoomDbException error = await FailureOfAsync(() => db.Products.OrderBy(one => one.Stock).ToListAsync());
+
+        Assert.That(error.SqlState, Is.EqualTo(LoomSqlStates.OutOfMemory));
+        Assert.That(
+            (await db.Products.OrderBy(one => one.Stock).Take(3).ToListAsync()).Select(one => one.Id),
+            Is.EqualTo([1000, 999, 998])
+        );
+        Assert.That(await db.Products.OrderBy(one => one.Id).ToListAsync(), Has.Count.EqualTo(1000));
+        Assert.That(
+            await Open(loom => loom.MaxQueryBytes(10_000_000)).Products.OrderBy(one => one.Stock).ToListAsync(),
+            Has.Count.EqualTo(1000)
+        );
+    }
+
+    [Test]
+    public async Task A_long_result_is_read_at_one_revision_while_its_reader_writes()
+    {
+        await SaveManyAsync(Enumerable.Range(0, 1000).Select(_ => new Product()));
+        ShopDb db = Open(loom => loom.MaxQueryBytes(100_000));
+        int count = 0;
+
+        await foreach (Product product in db.Products.AsNoTracking().AsAsyncEnumerable())
+        {
+            count++;
+            if (product.Id == 1)
+            {
+                await Open().Products.ExecuteDeleteAsync();
+            }
+        }
+
+        Assert.That((count, await db.Products.CountAsync()), Is.EqualTo((1000, 0)));
+    }
+
+    [Test]
+    public async Task An_endless_join_ends_with_its_token_or_its_timeout_and_lets_others_run()
+    {
+        await SaveManyAsync(Enumerable.Range(0, 1000).Select(_ => new Product()));
+        using CancellationTokenSource stop = new();
+        Task cancelled = Endless(Open(loom => loom.CommandTimeout(0))).LongCountAsync(stop.Token);
+
+        Assert.That(
+            await StateOfAsync(() => Endless(Open(loom => loom.CommandTimeout(1))).LongCountAsync()),
+            Is.EqualTo(LoomSqlStates.QueryCanceled)
+        );
+        Assert.That(await Open().Products.CountAsync(one => one.Stock == 0), Is.EqualTo(1000));
+        await stop.CancelAsync();
+        await Assert.ThatAsync(() => cancelled, Throws.InstanceOf<OperationCanceledException>());
+
+        static IQueryable<int> Endless(ShopDb db) =>
+            from a in db.Products
+            from b in db.Products
+            from c in db.Products
+            from d in db.Products
+            select a.Id;
+    }
+
+    [Test]
+    public async Task A_value_on_which_a_function_fails_gives_an_error_of_the_database()
+    {
+        await SaveAsync(new Product { Name = "pear", Stock = int.MaxValue });
+        ShopDb db = Open();
+
+        Assert.That(
+            await StateOfAsync(() => db.Products.CountAsync(one => 1 / (one.Id - 1) > 0)),
+            Is.EqualTo(LoomSqlStates.DivisionByZero)
+        );
+        Assert.That(
+            await StateOfAsync(() => db.Products.CountAsync(one => one.Name.PadLeft(one.Stock) == "")),
+            Is.EqualTo(LoomSqlStates.OutOfMemory)
+        );
+        Assert.That(
+            await StateOfAsync(() => db.Products.CountAsync(one => Guid.Parse(one.Name) == Guid.Empty)),
+            Is.EqualTo(LoomSqlStates.DataException)
+        );
+        Assert.That(
+            await StateOfAsync(() =>
+                db.Products.ExecuteUpdateAsync(set => set.SetProperty(one => one.Stock, one => one.Stock + 1))
+            ),
+            Is.EqualTo(LoomSqlStates.NumericValueOutOfRange)
+        );
+    }
+}

@@ -1,0 +1,184 @@
+using Loom.EntityFrameworkCore.Tests.Support;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Metadata.Builders;
+using NUnit.Framework;
+using Bag = System.Collections.Generic.Dictionary<string, object?>;
+
+namespace Loom.EntityFrameworkCore.Tests;
+
+/// <summary>Goal: a changed model reads the stored rows correctly, or stops with the line that fixes it.</summary>
+public sealed class SchemaTests : ShopTests
+{
+    private static readonly (string Advice, Action<EntityTypeBuilder> Change)[] Misfits =
+    [
+        ("HasColumnName(\"Title\")", note => note.Property<string>("Heading")),
+        ("is stored as String", note => note.Property<int?>("Title")),
+        ("1 rows of Notes break the new rule that Title is required", note =>
+            note.Property<string>("Title").IsRequired()
+        ),
+        ("2 rows of Notes break the new rule that Title has a length", note =>
+            note.Property<string>("Title").HasMaxLength(2)
+        ),
+        ("1 rows of Notes repeat the value", note => Titled(note).HasIndex("Title").IsUnique()),
+        ("3 rows of Notes break the new rule that ParentId refers", note =>
+            Titled(note).HasOne("Notes", null).WithMany().HasForeignKey("ParentId").IsRequired()
+        ),
+        ("generated value", note => Titled(note).Property<DateTime>("At").HasDefaultValueSql("now()")),
+        ("stored under the key (Id)", note => Titled(note).HasKey("Id", "Title")),
+    ];
+
+    [SetUp]
+    public async Task AddNotesAsync()
+    {
+        DbContext db = Release(note => Titled(note));
+        Notes(db)
+            .AddRange(new Bag { ["Title"] = "same" }, new Bag { ["Title"] = "same" }, new Bag { ["Title"] = null });
+        await db.SaveChangesAsync();
+    }
+
+    [TestCaseSource(nameof(Misfits))]
+    public async Task A_model_that_would_misread_the_rows_stops_and_the_old_one_goes_on(
+        (string Advice, Action<EntityTypeBuilder> Change) one
+    )
+    {
+        LoomDbException error = await FailureOfAsync(() => Notes(Release(one.Change)).CountAsync());
+
+        Assert.That(error.Message, Does.StartWith(LoomSqlStates.InvalidTableDefinition).And.Contain(one.Advice));
+        DbContext old = Release(note => Titled(note));
+        Notes(old).Add(new Bag { ["Title"] = "same" });
+        Assert.That(await old.SaveChangesAsync(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task The_advice_for_a_renamed_and_for_a_removed_column_works()
+    {
+        DbContext renamed = Release(note => note.Property<string>("Heading").HasColumnName("Title"));
+        DbContext replaced = Release(note => note.HasRemovedColumns("Title").Property<string>("Heading"));
+
+        Assert.That(await Notes(renamed).CountAsync(one => (string?)one["Heading"] == "same"), Is.EqualTo(2));
+        Assert.That(await Notes(replaced).CountAsync(one => one["Heading"] == null), Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task Old_rows_read_a_new_column_as_its_default_and_an_old_release_keeps_its_values()
+    {
+        DbContext next = Release(note =>
+        {
+            Titled(note).Property<int>("Stars").HasDefaultValue(3);
+            note.HasIndex("Stars");
+        });
+        await Notes(next)
+            .Where(one => (int)one["Id"]! == 1)
+            .ExecuteUpdateAsync(set => set.SetProperty(one => (int)one["Stars"]!, 5));
+
+        await Notes(Release(note => Titled(note)))
+            .ExecuteUpdateAsync(set => set.SetProperty(one => (string?)one["Title"], "new"));
+
+        Assert.That(await Notes(next).Select(one => (int)one["Stars"]!).ToListAsync(), Is.EqualTo([5, 3, 3]));
+        Assert.That(await Notes(next).CountAsync(one => (int)one["Stars"]! == 3), Is.EqualTo(2));
+        DbContext otherDefault = Release(note => Titled(note).Property<int>("Stars").HasDefaultValue(4));
+        Assert.That(
+            (await FailureOfAsync(() => otherDefault.Database.MigrateAsync())).Message,
+            Does.Contain("read it as 3")
+        );
+    }
+
+    [Test]
+    public async Task Migrate_brings_new_and_changed_seeds_and_keeps_what_the_application_has_done()
+    {
+        DbContext first = Seeded(
+            new Product { Id = 1, Name = "a" },
+            new Product { Id = 2, Name = "b" },
+            new Product { Id = 3, Name = "c" }
+        );
+        await first
+            .Set<Product>()
+            .Where(one => one.Id == 2)
+            .ExecuteUpdateAsync(set => set.SetProperty(one => one.Name, "mine"));
+        await first.Set<Product>().Where(one => one.Id == 3).ExecuteDeleteAsync();
+        DbContext second = Seeded(
+            new Product { Id = 1, Name = "A" },
+            new Product { Id = 2, Name = "B" },
+            new Product { Id = 3, Name = "c" },
+            new Product { Id = 4, Name = "D" }
+        );
+
+        await second.Database.MigrateAsync();
+        await second.Database.MigrateAsync();
+
+        Assert.That(await second.Set<Product>().Select(one => one.Name).ToListAsync(), Is.EqualTo(["A", "mine", "D"]));
+        Assert.That(await second.Database.GetPendingMigrationsAsync(), Is.Empty);
+
+        DbContext Seeded(params Product[] seeds) => OpenModel(model => model.Entity<Product>().HasData(seeds));
+    }
+
+    [Test]
+    public async Task Of_servers_that_start_together_one_creates_the_tables_and_one_seeds_them()
+    {
+        bool[] created = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => Task.Run(StartAsync)));
+
+        Assert.That(created.Count(one => one), Is.EqualTo(1));
+        Assert.That(await Open().Products.CountAsync(), Is.EqualTo(1));
+
+        async Task<bool> StartAsync()
+        {
+            await using ShopDb db = new(
+                new DbContextOptionsBuilder().UseLoom(Test.StartProcess().Store).UseAsyncSeeding(SeedAsync).Options
+            );
+            return await db.Database.EnsureCreatedAsync();
+        }
+
+        static async Task SeedAsync(DbContext db, bool isNew, CancellationToken token)
+        {
+            if (!await db.Set<Product>().AnyAsync(token))
+            {
+                db.Add(new Product());
+                await db.SaveChangesAsync(token);
+            }
+        }
+    }
+
+    [Test]
+    public async Task A_sequence_numbers_rows_from_its_start()
+    {
+        DbContext db = OpenModel(model =>
+        {
+            model.HasSequence<int>("numbers").StartsAt(1000).IncrementsBy(5);
+            model.Entity<Product>().Property(one => one.Stock).HasDefaultValueSql("nextval('\"numbers\"')");
+        });
+        db.AddRange(new Product(), new Product());
+
+        await db.SaveChangesAsync();
+
+        Assert.That(await db.Set<Product>().Select(one => one.Stock).ToListAsync(), Is.EqualTo([1000, 1005]));
+    }
+
+    [Test]
+    public async Task The_map_of_a_LoomMap_is_never_taken_for_a_table()
+    {
+        await Store.Map<int, string>("db/Products").PutAsync(1, "mine");
+
+        Assert.That(
+            (await FailureOfAsync(() => Open().Products.CountAsync())).Message,
+            Does.Contain("belongs to a LoomMap")
+        );
+        await Open().Database.EnsureDeletedAsync();
+        Assert.That(await Store.Map<int, string>("db/Products").GetAsync(1), Is.EqualTo("mine"));
+    }
+
+    private static EntityTypeBuilder Titled(EntityTypeBuilder note)
+    {
+        note.Property<string>("Title");
+        return note;
+    }
+
+    private static DbSet<Bag> Notes(DbContext db) => db.Set<Bag>("Notes");
+
+    private DbContext Release(Action<EntityTypeBuilder> configure) =>
+        OpenModel(model =>
+        {
+            EntityTypeBuilder note = model.SharedTypeEntity<Bag>("Notes");
+            note.Property<int>("Id");
+            configure(note);
+        });
+}
