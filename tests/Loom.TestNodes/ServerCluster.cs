@@ -60,6 +60,13 @@ internal sealed class ServerCluster(InProcessCluster<TestServer> cluster) : IAsy
             return;
         }
 
+        // The store refuses to delete the rows of a table while it has its shape.
+        RangeResult shapes = await store.RangeAsync(StoredShape.Query(KeyRange.All), ReadConsistency.Linearizable);
+        foreach (KeyValue table in shapes.KeyValues.Where(shape => StoredShape.IsOfTable(shape.Value.Span)))
+        {
+            await store.TransactAsync(StoredShape.Replace(new(table.Key), table.Value, next: default));
+        }
+
         // The observer's way to the log is the longest, so writes that the test has left under way come before this.
         await store.DeleteAsync(KeyRange.All);
         await Task.WhenAll((await store.Leases.ListAsync()).Ids.Select(id => RevokeAsync(store, id)));

@@ -71,6 +71,7 @@ internal static class GrpcErrors
             or LoomErrorCode.InvalidMember
             or LoomErrorCode.MembershipRefused
             or LoomErrorCode.FeatureNotSupported
+            or LoomErrorCode.TableWriteRefused
             or LoomErrorCode.RootUserMissing
             or LoomErrorCode.RootRoleMissing
             or LoomErrorCode.UserExists

@@ -82,7 +82,14 @@ internal sealed record MapShape(ValueShape Key, SortedDictionary<int, ValueShape
         }
 
         string? stamp = stored is null ? null : RandomNumberGenerator.GetHexString(16, lowercase: true);
-        return hasNews ? new(key, versions) { WrittenVersion = written, Stamp = stamp } : null;
+        return hasNews
+            ? new(key, versions)
+            {
+                WrittenVersion = written,
+                Stamp = stamp,
+                Table = stored?.Table ?? Table,
+            }
+            : null;
 
         ValueShape Merge(ValueShape? old, ValueShape own)
         {

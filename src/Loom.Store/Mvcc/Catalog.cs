@@ -18,11 +18,13 @@ internal sealed class Catalog
     private Catalog(
         ImmutableSortedDictionary<ReadOnlyMemory<byte>, CatalogIndex[]> maps,
         ImmutableSortedDictionary<ReadOnlyMemory<byte>, CatalogShape> shapes,
+        ImmutableSortedSet<ReadOnlyMemory<byte>> tables,
         CatalogShares shares
     )
     {
         this.maps = maps;
         this.shapes = shapes;
+        Tables = tables;
         Shares = shares;
     }
 
@@ -30,10 +32,17 @@ internal sealed class Catalog
         new(
             ImmutableSortedDictionary.Create<ReadOnlyMemory<byte>, CatalogIndex[]>(ByteOrder.Instance),
             ImmutableSortedDictionary.Create<ReadOnlyMemory<byte>, CatalogShape>(ByteOrder.Instance),
+            ImmutableSortedSet.Create<ReadOnlyMemory<byte>>(ByteOrder.Instance),
             CatalogShares.Empty
         );
 
     public CatalogShares Shares { get; }
+
+    /// <summary>
+    /// The prefix of the records of each table of EF Core (rule X10). It is derived from the shapes, and no rule of apply
+    /// may read it.
+    /// </summary>
+    public ImmutableSortedSet<ReadOnlyMemory<byte>> Tables { get; }
 
     /// <inheritdoc cref="CatalogShares.Bytes"/>
     public long Bytes => Shares.Bytes;
@@ -76,9 +85,12 @@ internal sealed class Catalog
     public Catalog With(CatalogShape shape)
     {
         CatalogShape old = ShapeOf(shape.Map);
+        ReadOnlyMemory<byte> records = new MapKeys(shape.Map).Record([]);
+        bool isTable = MapKeys.MayBeTable(shape.Map.Span) && StoredShape.IsOfTable(shape.Shape);
         return new(
             maps,
             shape.Shape.Length == 0 ? shapes.Remove(shape.Map) : shapes.SetItem(shape.Map, shape),
+            isTable ? Tables.Add(records) : Tables.Remove(records),
             Shares.Add(old.Owner, -old.Bytes).Add(shape.Owner, shape.Bytes)
         );
     }
@@ -96,7 +108,7 @@ internal sealed class Catalog
             shares = shares.Add(added.Owner, added.Bytes);
         }
 
-        return new(next.Length == 0 ? maps.Remove(map) : maps.SetItem(map, next), shapes, shares);
+        return new(next.Length == 0 ? maps.Remove(map) : maps.SetItem(map, next), shapes, Tables, shares);
     }
 }
 

@@ -27,8 +27,8 @@ namespace Loom.Store.Replica;
 /// <list type="bullet">
 /// <item><see cref="Check"/> tests the form of the command. The caller's rights are checked next, by
 /// <c>CallerAccess</c>.</item>
-/// <item><c>ProposeAsync</c> bounds the response, and lets the write wait for a turn or for stored
-/// values.</item>
+/// <item><c>ProposeAsync</c> keeps other writers out of the tables of EF Core (<see cref="TableGuard"/>), bounds the
+/// response, and lets the write wait for a turn or for stored values.</item>
 /// <item><see cref="AdmitAsync"/> checks disk space, memory, the quota and the alarms.</item>
 /// <item><see cref="SendToLogAsync"/> has <see cref="Send"/> encode the command and hand it to Raft, and waits
 /// until this replica has applied it. Raft retries a lost proposal and applies it only once (rule P1). A write that
@@ -111,6 +111,37 @@ internal sealed partial class StoreReplica
             : RunChecksAsync(command, write, cancellationToken);
 
     private ValueTask<ProposalResult> RunChecksAsync(
+        Command command,
+        ClientWrite? write,
+        CancellationToken cancellationToken
+    )
+    {
+        // A replica that has just started may know none of the tables yet.
+        bool mayBeRefused = hasCaughtUp
+            ? !TableGuard.FindRefused(command, Machine.Current.Catalog).IsEmpty
+            : TableGuard.MayWriteTable(command);
+        return mayBeRefused
+            ? GuardTablesAsync(command, write, cancellationToken)
+            : PrepareAsync(command, write, cancellationToken);
+    }
+
+    /// <summary>
+    /// Refuses a write to a table by the newest catalog, and proposes any other (rule X10). The caller may have deleted
+    /// its database at another member a moment ago, so the local catalog alone never refuses.
+    /// </summary>
+    private async ValueTask<ProposalResult> GuardTablesAsync(
+        Command command,
+        ClientWrite? write,
+        CancellationToken cancellationToken
+    )
+    {
+        await ConfirmAsync(cancellationToken).ConfigureAwait(false);
+        return TableGuard.FindRefused(command, Machine.Current.Catalog) is { IsEmpty: false } table
+            ? throw Refusals.OfTable(table)
+            : await PrepareAsync(command, write, cancellationToken).ConfigureAwait(false);
+    }
+
+    private ValueTask<ProposalResult> PrepareAsync(
         Command command,
         ClientWrite? write,
         CancellationToken cancellationToken

@@ -322,6 +322,12 @@ internal static class ErrorTable
             "Drop those of deleted maps with `loom map drop-shape`. In place of a map for each tenant, use one map whose key starts with the tenant, or set LoomMapOptions.ChecksShape to false."
         ),
         new(
+            LoomErrorCode.TableWriteRefused,
+            "table of EF Core",
+            "Only a DbContext may change the rows and indexes of a table, because other writers do not check its columns and foreign keys.",
+            "Write through the DbContext. To remove a whole database, call Database.EnsureDeleted(). To undo a wrong change, use loom revert."
+        ),
+        new(
             LoomErrorCode.EmptyBackup,
             "empty backup",
             "The backup holds no key, so a restore would give an empty store. Its cluster had lost its data, or had none.",

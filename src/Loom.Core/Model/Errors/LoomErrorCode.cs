@@ -260,6 +260,9 @@ public enum LoomErrorCode
     /// <summary>The caller's share of the catalog has no room for the shape of another map.</summary>
     TooManyShapes = 1102,
 
+    /// <summary>The map is a table of EF Core, which only its <c>DbContext</c> may change. Nothing was applied.</summary>
+    TableWriteRefused = 1103,
+
     /// <summary>A backup has failed its test, because it holds no key. It is not damaged.</summary>
     EmptyBackup = 1150,
 

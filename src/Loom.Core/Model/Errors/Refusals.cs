@@ -35,6 +35,10 @@ internal static class Refusals
     public static bool AsksForLess(LoomErrorCode code) =>
         code is LoomErrorCode.RequestTooLarge or LoomErrorCode.TooManyOperations or LoomErrorCode.RequestTooExpensive;
 
+    /// <summary>Creates the exception for a writer that is not the <c>DbContext</c> of a table.</summary>
+    public static LoomException OfTable(ReadOnlyMemory<byte> map) =>
+        ToException(LoomErrorCode.TableWriteRefused, $"The map '{PrintableKey.Escape(map)}' is a table of EF Core.");
+
     public static LoomException Closed() =>
         new(
             LoomErrorCode.Stopped,

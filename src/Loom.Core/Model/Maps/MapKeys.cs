@@ -50,6 +50,8 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
 
     private static ReadOnlySpan<byte> UpdatesMark => "/.updates/"u8;
 
+    private static ReadOnlySpan<byte> TableMark => "/.table"u8;
+
     public MapKeys(string name)
         : this(Bytes.Strict.GetBytes(name)) { }
 
@@ -68,13 +70,28 @@ internal sealed class MapKeys(ReadOnlyMemory<byte> name)
     /// The key that exists while the map is a table of EF Core. A transaction shows by a condition on this key that it
     /// keeps the table's rules.
     /// </summary>
-    public byte[] Table => Join("/.table"u8);
+    public byte[] Table => Join(TableMark);
 
     /// <summary>The rows of a table as <c>HasData</c> last gave them, each under its id.</summary>
     public KeyRange Seeds => KeyRange.Prefix(Join("/.seeds/"u8));
 
     /// <summary>The states of all updates with a name.</summary>
     public KeyRange Updates => KeyRange.Prefix(Join(UpdatesMark));
+
+    /// <summary>Returns whether the name of a map has the form of a table's, which is <c>DATABASE/Table</c>.</summary>
+    public static bool MayBeTable(ReadOnlySpan<byte> name) => name.Count((byte)'/') == 1;
+
+    /// <summary>Returns the map of a key that has the form of <see cref="Table"/>, or null for any other key.</summary>
+    public static MapKeys? OfTableKey(ReadOnlyMemory<byte> key) =>
+        key.Span.EndsWith(TableMark)
+        && MayBeTable(key.Span[..^TableMark.Length])
+        && PartOf(key.Span, out _) == MapPart.None
+            ? new(key[..^TableMark.Length])
+            : null;
+
+    /// <summary>Returns the start of a record's key that all records of its map share, or no bytes for any other key.</summary>
+    public static ReadOnlyMemory<byte> RecordPrefixOf(ReadOnlyMemory<byte> key) =>
+        PartOf(key.Span, out int nameLength) == MapPart.Record ? key[..(nameLength + RecordsMark.Length)] : default;
 
     /// <summary>Returns whether a key has the form of the state of an update with a name.</summary>
     public static bool IsUpdate(ReadOnlySpan<byte> key) =>

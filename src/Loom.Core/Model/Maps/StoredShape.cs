@@ -21,5 +21,12 @@ internal static class StoredShape
     public static Transaction Replace(MapKeys map, ReadOnlyMemory<byte> old, ReadOnlyMemory<byte> next) =>
         new([], [new IndexOperation(IndexAction.SetShape, map.Name, HashOf(old.Span)) { Text = next }], []);
 
+    /// <summary>Returns whether a stored shape is that of a table of EF Core (rule X10).</summary>
+    /// <remarks>
+    /// It parses nothing, so no bytes can make it fail. JSON escapes each quote inside a text, so the name of a member
+    /// cannot look like this property.
+    /// </remarks>
+    public static bool IsOfTable(ReadOnlySpan<byte> shape) => shape.IndexOf("\"Table\":{"u8) >= 0;
+
     public static byte[] HashOf(ReadOnlySpan<byte> shape) => SHA256.HashData(shape);
 }
