@@ -74,6 +74,11 @@ internal sealed class IndexAdmission(ILoomStore store, MapIndexes map)
     private async Task<List<string>> CheckAsync(CancellationToken ct)
     {
         StoredIndex[] stored = await definitions.ReadAsync(ct).ConfigureAwait(false);
+        if (await definitions.IsTableAsync(ct).ConfigureAwait(false))
+        {
+            return [.. map.All.Where(own => own.In(stored) is null).Select(own => IndexAdvice.OnTable(map, own))];
+        }
+
         List<IndexLayout> untried = [];
         foreach (IndexLayout own in map.All)
         {

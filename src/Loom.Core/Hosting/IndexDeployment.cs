@@ -87,6 +87,13 @@ internal sealed class IndexDeployment(ILoomStore store, MapIndexes map, ILogger?
     private async Task<HashSet<string>> BeginAsync(CancellationToken ct)
     {
         StoredIndex[] stored = await definitions.ReadAsync(ct).ConfigureAwait(false);
+        if (await definitions.IsTableAsync(ct).ConfigureAwait(false))
+        {
+            // The indexes of a table belong to its model, so this host neither defines nor drops one (rule X10).
+            unfinished.Clear();
+            return [];
+        }
+
         foreach (IndexLayout own in map.All)
         {
             if (!IndexTrust.IsVerifiedBy(own.In(stored), map, own))

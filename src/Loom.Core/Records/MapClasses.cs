@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Core.Shapes;
 
 namespace Loom.Core.Records;
@@ -31,14 +32,14 @@ internal sealed record MapClasses(
     ReadClass? Upgrades
 )
 {
-    /// <summary>Returns a ShapeMismatch for each reason why these classes may not use a map with this stored shape.</summary>
+    /// <summary>Returns an error for each reason why these classes may not use a map with this stored shape.</summary>
     /// <param name="stored">The stored shape.</param>
     /// <param name="map">The name of the map, for the errors.</param>
     /// <param name="writes">Whether the classes want to write, and not only to read.</param>
     public IEnumerable<LoomException> RefusalsBy(MapShape stored, string map, bool writes) =>
-        IsOutdatedBy(stored)
-            ? [ShapeErrors.Outdated(map, stored.WrittenVersion)]
-            : [.. RefusalsOfUpgrades(stored, map), .. ToShape().RefusalsBy(stored, map, writes)];
+        writes && stored.Table is not null ? [Refusals.OfTable(KeyText.Bytes(map))]
+        : IsOutdatedBy(stored) ? [ShapeErrors.Outdated(map, stored.WrittenVersion)]
+        : [.. RefusalsOfUpgrades(stored, map), .. ToShape().RefusalsBy(stored, map, writes)];
 
     /// <summary>Returns the stored names of the members that some older version does not have in the same place.</summary>
     public IEnumerable<string> MembersOfUpgrades()

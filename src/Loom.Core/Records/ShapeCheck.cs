@@ -120,7 +120,8 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         }
         catch (LoomException refusal)
         {
-            return refusal;
+            // Each map of a table only reads, so that needs no warning.
+            return refusal.Code == LoomErrorCode.TableWriteRefused ? null : refusal;
         }
     }
 
@@ -193,9 +194,21 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         }
 
         MapShape? stored = Parse(read);
+        if (use == ShapeUse.Write && stored?.Table is not null)
+        {
+            throw Refusals.OfTable(KeyText.Bytes(map));
+        }
+
         if (stored is not null)
         {
             ShapeErrors.ThrowIfAny(classes.RefusalsBy(stored, map, writes: use == ShapeUse.Write));
+        }
+
+        // A table's shape includes no class, so its model may change at any time.
+        if (stored?.Table is not null)
+        {
+            last = new(ShapeUse.ReadRecord, Environment.TickCount64 + RecheckMilliseconds);
+            return null;
         }
 
         if (own.MergeInto(stored) is not { } union)

@@ -78,8 +78,11 @@ internal sealed class SteppedUpdate<TKey, TValue>
         }
     }
 
-    /// <summary>Returns false for the misuse of a name or a store, whose message says it all.</summary>
-    private bool IsFailure(Exception error) => error is not InvalidOperationException || step.FailedId is not null;
+    /// <summary>Returns false for the misuse of a name, a store or a table, whose message says it all.</summary>
+    private bool IsFailure(Exception error) =>
+        error is LoomException { Code: LoomErrorCode.TableWriteRefused }
+            ? state.Changed > 0
+            : error is not InvalidOperationException || step.FailedId is not null;
 
     private async Task RunUntilDoneAsync(CancellationToken ct)
     {
@@ -127,6 +130,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
     {
         // The steps read locally. After this barrier they see each write that was acknowledged before the call.
         await Store.ReadBarrierAsync(ct).ConfigureAwait(false);
+        await new IndexDefinitions(Store, map).RequireNoTableAsync(ct).ConfigureAwait(false);
         await map.Shape.CheckReadAsync(Store, hasRecord: false, ct).ConfigureAwait(false);
         step.RequiredIndexes = await WaitForIndexesAsync(ct).ConfigureAwait(false);
         (KeyRange range, long count) = await targets.FindAsync(state.Position, ct).ConfigureAwait(false);

@@ -18,6 +18,9 @@ internal static class IndexAdvice
     public static string CannotHold(MapIndexes map, IndexLayout index, LoomException reason) =>
         $"{Subject(map, index)} cannot hold a stored record. {reason.Text} Change the index, or correct such records before you add it.";
 
+    public static string OnTable(MapIndexes map, IndexLayout index) =>
+        $"{Subject(map, index)} cannot be defined, because that map is a table of EF Core. Remove the AddIndex. To add an index to the table, call HasIndex in its model.";
+
     public static string NoRight(MapIndexes map, IndexLayout index) =>
         $"{Subject(map, index)} is new, and this user may not define it. First deploy the same AddIndex in a service that may write all keys under '{map.Name}/', or give this user that right.";
 

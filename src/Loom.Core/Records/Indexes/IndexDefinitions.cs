@@ -26,6 +26,30 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
         );
     }
 
+    /// <summary>Returns whether the map is a table of EF Core. The read is local, so call it after a linearizable one.</summary>
+    public async Task<bool> IsTableAsync(CancellationToken ct)
+    {
+        if (!MapKeys.MayBeTable(Keys.Name.Span))
+        {
+            return false;
+        }
+
+        TransactionReads.Enter(null);
+        RangeResult read = await store
+            .RangeAsync(StoredShape.Query(Keys.Records), ReadConsistency.Local, ct)
+            .ConfigureAwait(false);
+        return read.KeyValues is [var only] && StoredShape.IsOfTable(only.Value.Span);
+    }
+
+    /// <summary>Throws TableWriteRefused if the map is a table of EF Core, whose indexes belong to its model (rule X10).</summary>
+    public async Task RequireNoTableAsync(CancellationToken ct)
+    {
+        if (await IsTableAsync(ct).ConfigureAwait(false))
+        {
+            throw Refusals.OfTable(Keys.Name);
+        }
+    }
+
     /// <summary>Reads the state of one index, or null if the store does not have it.</summary>
     public async Task<StoredIndex?> FindAsync(IndexLayout index, CancellationToken ct) =>
         index.In(await ReadAsync(ct).ConfigureAwait(false));
@@ -87,6 +111,8 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
             Source = RangeSource.Index,
         });
 
+        await RequireNoTableAsync(ct).ConfigureAwait(false);
+
         // The mark comes first, so that a crash cannot leave a rollback whose index looks new, and might be refused.
         TransactionReads.Enter(null);
         await store.PutAsync(Keys.Dropped(old.Id), ReadOnlyMemory<byte>.Empty, LeaseId.None, ct).ConfigureAwait(false);
@@ -114,6 +140,7 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
 
     private async Task<bool> ChangeAsync(Compare[] conditions, IndexOperation[] changes, CancellationToken ct)
     {
+        await RequireNoTableAsync(ct).ConfigureAwait(false);
         TransactionReads.Enter(null);
         return (await store.TransactAsync(new(conditions, changes, []), null, ct).ConfigureAwait(false)).Succeeded;
     }
