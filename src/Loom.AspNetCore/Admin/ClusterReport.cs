@@ -33,6 +33,9 @@ internal sealed record ClusterReport
     /// <summary>The updates of many records that have stopped halfway, on the replica of the asked member.</summary>
     public IReadOnlyList<UpdateReport> Updates { get; set; } = [];
 
+    /// <summary>The foreign keys of EF Core's tables that some rows break, on the replica of the asked member.</summary>
+    public IReadOnlyList<OrphanReport> Orphans { get; set; } = [];
+
     /// <summary>The key prefix that holds most of the data. It is null unless the data is near its quota.</summary>
     public Records.PrefixReport? LargestPrefix { get; set; }
 

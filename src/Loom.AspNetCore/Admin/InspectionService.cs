@@ -117,6 +117,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             IsOfObserver = status.Raft.IsObserver,
             Indexes = indexes,
             Updates = await UpdateSurvey.StoppedAsync(store, store.Time.GetUtcNow(), stop),
+            Orphans = await OrphanSurvey.OfAsync(store, stop),
             NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
             Queues = await QueueSurvey.OfAllAsync(store, stop),
             Subscriptions = store.Subscriptions(),

@@ -592,6 +592,13 @@ internal static class Checks
         "Read its error with loom map updates MAP, correct the cause, and restart the application. The update then goes on where it has stopped. If no release has this update any more, forget it: loom del MAP/.updates/NAME"
     );
 
+    public static readonly Check TableOrphans = Add(
+        "table-orphans",
+        "Rows of a table refer to rows that do not exist",
+        "A writer has passed by the foreign keys of an EF Core table, for example through a member of an older version. The doctor checks at most 65,536 rows in all, from the start of each table, so there may be more.",
+        "Find the rows with a query of the DbContext, and correct or delete them there. If their parents were deleted by mistake, bring those back with loom revert."
+    );
+
     public static IReadOnlyList<Check> All => Known;
 
     public static Check? Find(string code) =>

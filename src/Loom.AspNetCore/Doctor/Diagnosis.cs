@@ -49,6 +49,7 @@ internal static class Diagnosis
             .. SamenessRules.Of(cluster),
             .. IndexRules.Of(facts),
             .. facts.Updates.Select(UpdateRules.Of),
+            .. facts.Orphans.Select(TableRules.Of),
             .. cluster.Examined.SelectMany(LimitRules.Of),
             .. LimitRules.OfHistory(cluster),
             .. cluster.Examined.SelectMany(SecurityRules.Of),

@@ -47,6 +47,7 @@ internal sealed class RulesTests
         ),
         ("no subscriber", p => p.Cluster.Subscriptions = [new() { LagSeconds = 300 }], "Warning subscription-stopped"),
         ("a stopped update", p => p.Cluster.Updates = [new()], "Warning update-stopped"),
+        ("orphans", p => p.Cluster.Orphans = [new()], "Warning table-orphans"),
         ("a build under way", p => p.Cluster.Indexes = [new()], "Note index-not-built"),
         ("a stopped build", p => p.Cluster.Indexes = [new() { HasProblem = true }], "Warning index-not-built"),
         (
