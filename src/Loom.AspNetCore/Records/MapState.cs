@@ -18,6 +18,9 @@ internal sealed record MapState(
 {
     public bool Exists => Records > 0 || Indexes.Count > 0 || !Shape.IsEmpty;
 
+    /// <summary>Whether the map is a table of EF Core, which only its application may change.</summary>
+    public bool IsTable => StoredShape.IsOfTable(Shape.Span);
+
     /// <summary>Returns the state of an index in a few words, such as <c>not built</c>.</summary>
     public static string StateOf(StoredIndex index)
     {

@@ -55,6 +55,23 @@ internal sealed class ShapePlaces
 
         MemberShape? part = shape.Key.Types[0].Members?.FirstOrDefault(one => one.Name == $"{position + 1}");
         Term term = KeyParts[position];
+
+        // Only a table has such keys. No term reads them, but each row has its key as columns too.
+        if (
+            term.Form
+            is KeyForms.Decimal
+                or KeyForms.Double
+                or KeyForms.Float
+                or KeyForms.Duration
+                or KeyForms.TimeOfDay
+        )
+        {
+            throw new QueryTextException(
+                $"a query cannot read a key of the form {term.Form}",
+                $"write the name of the key's column, such as {shape.Table?.Key.ElementAtOrDefault(position) ?? "Id"}"
+            );
+        }
+
         return new(term, part is null ? null : shape.Key.Types[part.Type!.Value]) { Form = term.Form };
     }
 

@@ -29,6 +29,7 @@ internal static class CorrectCommand
         );
         return MapCommands.OnMap(common, command, async (parsed, map) =>
         {
+            await map.RequireNoTableAsync();
             string written = parsed.GetRequiredValue(key);
             KeyValue record = await map.FindRecordAsync(written) ?? throw NoRecord(map, written);
             long revision = OptionValues.Positive(parsed, read)

@@ -79,7 +79,9 @@ internal static class IndexCommands
         Argument<string> name = command.Argument<string>("index", "the index's name");
         return MapCommands.OnMap(common, command, async (parsed, map) =>
         {
-            StoredIndex index = map.RequireIndex(await map.RequireStateAsync(), parsed.GetRequiredValue(name));
+            MapState state = await map.RequireStateAsync();
+            map.RequireNoTable(state);
+            StoredIndex index = map.RequireIndex(state, parsed.GetRequiredValue(name));
             Transaction drop = new([], [IndexOperation.Of(IndexAction.Drop, map.Keys, index.Id)], []);
             TransactionResult result = await map.Session.Client.WriteAsync(store =>
                 store.TransactAsync(drop, null, map.Token)

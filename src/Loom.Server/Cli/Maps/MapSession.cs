@@ -35,6 +35,31 @@ internal sealed class MapSession(CommandSession session, string name)
                 "loom map list shows the maps"
             );
 
+    /// <summary>Throws if the map is a table of EF Core. A command calls it before it changes the shape or an index.</summary>
+    public void RequireNoTable(MapState state)
+    {
+        if (state.IsTable)
+        {
+            throw Session.Client.Translate(Refusals.OfTable(Keys.Name), write: true);
+        }
+    }
+
+    /// <inheritdoc cref="RequireNoTable"/>
+    public async Task RequireNoTableAsync()
+    {
+        try
+        {
+            if (MapKeys.MayBeTable(Keys.Name.Span))
+            {
+                RequireNoTable(await ReadStateAsync());
+            }
+        }
+        catch (CommandException refusal) when (refusal.Code == LoomError.NameOf(LoomErrorCode.PermissionDenied))
+        {
+            // A user with rights to only some records may not see the shape. The store still refuses the write.
+        }
+    }
+
     /// <summary>
     /// Reads the record with a key that the user has written. The text may mean several stored keys, as <c>42</c> can
     /// be a number or a string, and exactly one of them must exist.

@@ -111,6 +111,7 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         await using FileStream file = File.OpenRead(path);
         ExportedMap? exported = null;
         (long total, bool hasVersions) = Check(file, path, start => exported = start);
+        await map.RequireNoTableAsync();
         bool mayHaveOtherMembers = await ShapeImport.RunAsync(map, exported?.Shape);
         if (exported is not null)
         {

@@ -54,9 +54,9 @@ internal static class ShapeCommands
             }
 
             bool needsConsent = !parsed.GetValue(yes) && MapShape.Read(state.Shape.Span) is not null;
-            if (needsConsent && state.Records > 0)
+            if (needsConsent && (state.Records > 0 || state.IsTable))
             {
-                RequireConsent(map, state.Records);
+                RequireConsent(map, state);
             }
 
             if (state.Records > 0)
@@ -69,6 +69,14 @@ internal static class ShapeCommands
                 next: default,
                 onlyIfEmpty: needsConsent && state.Records == 0
             );
+            if (state.IsTable)
+            {
+                // Without this key, an application that still has the table defines it again.
+                await map.Session.Client.WriteAsync(store =>
+                    store.DeleteAsync(KeyRange.Single(map.Keys.Table), map.Token)
+                );
+            }
+
             map.Session.Data.LineOrJson($"OK\t{revision.Number}", new MapChangeOutput(revision.Number));
             map.Session.Note(
                 "Restart the applications that still use this map. The first write after that stores a new shape."
@@ -104,10 +112,11 @@ internal static class ShapeCommands
         data.Raw(data.Mode == OutputMode.JsonLines ? Encoding.UTF8.GetBytes(RecordJson.Readable(file)!) : file);
     }
 
-    private static void RequireConsent(MapSession map, long records)
+    private static void RequireConsent(MapSession map, MapState state)
     {
-        string risk =
-            $"{map.Name} has {records} records. Without its shape, a class with a renamed or changed member is no longer refused, and reads wrong values from them";
+        string risk = state.IsTable
+            ? $"{map.Name} is a table of EF Core. Without its shape, any writer can change its rows, and break its foreign keys"
+            : $"{map.Name} has {state.Records} records. Without its shape, a class with a renamed or changed member is no longer refused, and reads wrong values from them";
         if (map.Session.Context.Ask?.Invoke($"The map {risk}. Drop the shape?") != true)
         {
             throw CommandException.Failure(

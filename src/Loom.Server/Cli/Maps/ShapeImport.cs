@@ -21,6 +21,8 @@ internal static class ShapeImport
             return true;
         }
 
+        // Only a DbContext defines a table. A copy of its rows is an ordinary map, or the store would refuse them.
+        exported = exported with { Table = null };
         ReadOnlyMemory<byte> stored = (await map.ReadStateAsync()).Shape;
         MapShape? own = stored.IsEmpty ? null : ShapeCommands.Parse(map.Name, stored);
         MapShape union = own is null ? exported : Unite(map.Name, own, exported);

@@ -71,6 +71,9 @@ internal sealed class KeyColumns
             KeyForms.Guid => nameof(Guid),
             KeyForms.Date => nameof(DateOnly),
             KeyForms.Time => nameof(DateTime),
+            KeyForms.TimeOfDay => nameof(TimeOnly),
+
+            // A table's key may also be a fraction or a duration. That stays in its stored form, as its row has the value too.
             _ => nameof(String),
         };
 
