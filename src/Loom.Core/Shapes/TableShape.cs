@@ -15,6 +15,15 @@ internal sealed record TableShape(string[] Key)
     /// another rule reads all rows once.
     /// </summary>
     public string[]? Checked { get; init; }
+
+    /// <summary>Returns the columns for which <see cref="Checked"/> has the rule that they must not be null.</summary>
+    public IEnumerable<string> RequiredColumns()
+    {
+        const string Suffix = " is required";
+        return from rule in Checked ?? []
+            where rule?.EndsWith(Suffix, StringComparison.Ordinal) == true
+            select rule[..^Suffix.Length];
+    }
 }
 
 /// <summary>A foreign key. A row that has a null in one of its columns refers to no row.</summary>

@@ -27,6 +27,12 @@ internal enum KeyRole
 
     /// <summary>A key with the form of those with which the store builds an index.</summary>
     Fill,
+
+    /// <summary>
+    /// The key that says that a table of EF Core is defined. It belongs to the shape and the indexes, which a revert never
+    /// changes. If it came back without them, the application would not define the table again.
+    /// </summary>
+    Table,
 }
 
 internal static class KeyRoles
@@ -54,6 +60,7 @@ internal static class KeyRoles
             var name when MapKeys.IsUpdate(name) => KeyRole.Mark,
             var name when name.EndsWith("/.dropped"u8) && MapKeys.PartOf(name, out _) == MapPart.None => KeyRole.Mark,
             var name when MapKeys.PartOf(name, out _) == MapPart.Fill => KeyRole.Fill,
+            _ when MapKeys.OfTableKey(key) is not null => KeyRole.Table,
             _ => KeyRole.Data,
         };
     }

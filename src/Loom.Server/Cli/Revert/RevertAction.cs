@@ -18,6 +18,9 @@ internal enum RevertAction
     /// <summary>The key is left to the process that it stands for (<see cref="KeyRole.Claim"/>).</summary>
     Claim,
 
+    /// <summary>The key is left to the application that defines its table (<see cref="KeyRole.Table"/>).</summary>
+    Table,
+
     /// <summary>The key stays, because a later transaction has written it.</summary>
     WrittenLater,
 

@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
@@ -79,6 +80,36 @@ internal static class RevertChecks
             throw CommandException.Failure(
                 $"nothing was changed: the wrong transactions tie {large.Length} keys together, which are too many or too large for one transaction",
                 "stop the applications that use these keys, and add --split to revert them in steps"
+            );
+        }
+    }
+
+    /// <summary>Throws if the plan would break a foreign key or a required column of a table of EF Core.</summary>
+    /// <param name="plan">The plan.</param>
+    /// <param name="rest">The words of a command line that say which state to go back to, and where to find it.</param>
+    public static void RequireRulesOfTables(RevertPlan plan, string rest)
+    {
+        if (plan.Tables.FirstFault is (string text, string database))
+        {
+            throw CommandException.Failure(
+                $"nothing was changed: the revert would break the rules of tables in {plan.Tables.Faults} places. It would leave {text}",
+                $"correct such rows through the application first, or revert more. This command takes all rows of the database back, and so also undoes the right writes since then: loom revert {ShellWord.Of(database)} --prefix {rest}"
+            );
+        }
+    }
+
+    /// <summary>Throws if an application has added a reference to a row while the revert has deleted that.</summary>
+    public static async Task RequireNoNewOrphanAsync(CommandSession session, RevertPlan plan)
+    {
+        if (
+            plan.Tables.RemovesParents
+            && await session.Client.ReadAsync(_ => plan.Tables.FindNewOrphanAsync()) is { } orphan
+        )
+        {
+            throw new CommandException(
+                ExitCode.CompareFailed,
+                $"an application has written during the revert, which has left {orphan}",
+                "undo the revert, or correct such rows through the application"
             );
         }
     }

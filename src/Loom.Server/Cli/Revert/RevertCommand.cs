@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.Platform;
 using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Data;
 using Loom.Server.Cli.Diagnosis;
@@ -60,22 +61,31 @@ internal sealed class RevertCommand(
         RevertReport report = new(session, plan, parsed.GetValue(options.List));
         await NoteRevisionsAsync(store, start, plan);
         report.WritePlan();
+        report.WriteLimitsOfTables(start);
         RevertRun run = new(plan, store, session.Progress, token);
         if (parsed.GetValue(options.DryRun))
         {
             report.WriteResult(run, start, undo: null);
-            RevertChecks.RequireChoices(scope, plan);
+            RequireSoundPlan(plan, start);
         }
         else
         {
-            RevertChecks.RequireChoices(scope, plan);
+            RequireSoundPlan(plan, start);
             await RequireSafetyAndConsentAsync(plan, start);
             await ApplyAsync(run, plan, start);
             report.WriteResult(run, start, UndoOf(run));
+            await RevertChecks.RequireNoNewOrphanAsync(session, plan);
         }
 
         report.RequireAllBack(run);
         return ExitCode.Ok;
+    }
+
+    private void RequireSoundPlan(RevertPlan plan, long start)
+    {
+        RevertChecks.RequireChoices(scope, plan);
+        string source = backup is null ? "" : $" --backup {ShellWord.Of(backup)}";
+        RevertChecks.RequireRulesOfTables(plan, $"--rev {start}{source}{connection}");
     }
 
     /// <summary>Reads the mistake, and returns the revision to go back to.</summary>

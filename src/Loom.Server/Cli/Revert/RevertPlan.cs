@@ -32,6 +32,9 @@ internal sealed class RevertPlan(Mistake mistake, RevertScope scope, ILoomStore 
     /// <summary>The keys to write. Those of one array are written in one transaction.</summary>
     public List<TouchedKey[]> Groups { get; } = [];
 
+    /// <summary>The rules of the tables of EF Core that the plan writes.</summary>
+    public RevertedTables Tables { get; } = new(mistake, store, token);
+
     /// <summary>The number of keys to write, with the counters of ids.</summary>
     public long Writes { get; private set; }
 
@@ -67,6 +70,8 @@ internal sealed class RevertPlan(Mistake mistake, RevertScope scope, ILoomStore 
             AddGroup([.. group]);
         }
 
+        await Tables.CheckAsync(Keys.Where(key => key.NeedsWrite));
+        Tables.Sort(Groups);
         Writes = Keys.Count(key => key.NeedsWrite || key.Action == RevertAction.Raise);
         Queues.UnionWith(
             Keys.Where(key => key.Action is RevertAction.Restore or RevertAction.Change)
@@ -124,7 +129,8 @@ internal sealed class RevertPlan(Mistake mistake, RevertScope scope, ILoomStore 
         }
     }
 
-    private bool IsBuiltOn(TouchedKey key) => key.WasWrittenLater && key.Role != KeyRole.Claim && WasHarmed(key);
+    private bool IsBuiltOn(TouchedKey key) =>
+        key.WasWrittenLater && key.Role is not (KeyRole.Claim or KeyRole.Table) && WasHarmed(key);
 
     /// <summary>Returns whether the wrong transactions, taken together, have had an effect on the key.</summary>
     private bool WasHarmed(TouchedKey key) => key.WasWrittenBetween || Unexpired(key.Good) != Unexpired(key.Wrong);
@@ -138,6 +144,7 @@ internal sealed class RevertPlan(Mistake mistake, RevertScope scope, ILoomStore 
             KeyRole.IdCounter => RevertAction.None,
             _ when key.Good == key.Now => RevertAction.None,
             KeyRole.Claim => RevertAction.Claim,
+            KeyRole.Table => RevertAction.Table,
             KeyRole.Mark when key.Now.Exists || key.WasWrittenLater => RevertAction.None,
             KeyRole.Fill when await IsOfIndexBuildAsync(key) => RevertAction.None,
             _ when mistake.HasExpired(key.Good) && !key.Now.Exists => RevertAction.Expired,

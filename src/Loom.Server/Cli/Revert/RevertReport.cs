@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Loom.Core.Model;
 using Loom.Platform;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
@@ -56,6 +57,24 @@ internal sealed class RevertReport(CommandSession session, RevertPlan plan, bool
         {
             session.Note(
                 $"warning: processes may have reserved ids a second time while {DataWriter.Printable(key.Key)} was too low. Restart them after the revert, so that they drop those ids"
+            );
+        }
+    }
+
+    /// <summary>Says what the revert cannot promise for the tables of EF Core that it writes.</summary>
+    public void WriteLimitsOfTables(long start)
+    {
+        if (plan.Tables.RemovesParents)
+        {
+            session.Note(
+                "note: the revert deletes rows that others may refer to. If an application adds such a reference meanwhile, that row loses its parent. The revert looks for that at its end. To rule it out, stop the applications"
+            );
+        }
+
+        foreach (MapKeys table in plan.Tables.DefinedSince(start))
+        {
+            session.Note(
+                $"warning: the table {DataWriter.Printable(table.Name)} was defined after revision {start}. If its model has changed, an old row may exceed a new limit, such as a shorter length. The revert checks only keys, unique indexes and required columns"
             );
         }
     }
@@ -153,6 +172,7 @@ internal sealed class RevertReport(CommandSession session, RevertPlan plan, bool
             RevertAction.Raise => "counters of ids that rise to their highest number",
             RevertAction.Expired => "keys that stay deleted, because their time to live is over",
             RevertAction.Claim => "keys of locks and workers, which are left to their processes",
+            RevertAction.Table => "keys that define tables of EF Core, which are left to their application",
             RevertAction.WrittenLater => "keys that stay, because they were written again after the mistake",
             RevertAction.Tied => "keys that stay, because they share a wrong transaction with those",
             RevertAction.LeaseEnded => "keys that cannot come back, because their lease has ended",

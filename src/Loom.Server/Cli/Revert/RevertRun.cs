@@ -15,8 +15,11 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
     private const int BatchKeys = 500;
     private const int BatchBytes = 512 << 10;
 
+    /// <summary>The refusal of a transaction that is not sent, because a foreign key needs another write first.</summary>
+    private const LoomErrorCode MustWait = LoomErrorCode.Conflict;
+
     // Groups to retry at the end, because another record has one of their unique values. That other record may be
-    // reverted later, or swap its value with this one.
+    // reverted later, or swap its value with this one. The groups that wait for a foreign key are here too.
     private readonly List<TouchedKey[]> deferred = [];
     private readonly BulkPace pace = new(store.AskPaceAsync);
 
@@ -53,7 +56,9 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
             await ApplyAsync(again, RevertPlan.MaxGroupKeys, RevertPlan.MaxGroupBytes);
         }
 
-        deferred.ForEach(group => Refuse(group, LoomErrorCode.UniqueViolation));
+        deferred.ForEach(group =>
+            Refuse(group, plan.Tables.MustWait(group) ? MustWait : LoomErrorCode.UniqueViolation)
+        );
     }
 
     private static long BytesOf(TouchedKey[] group) => group.Sum(key => key.RequestBytes);
@@ -135,7 +140,7 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
             // This cluster's limits are lower than the plan has assumed, so the deleted keys come back in steps.
             await ApplyAsync([.. batch[0].OrderBy(key => RevertedJobs.OrderOf(key.Key)).Chunk(1)]);
         }
-        else if (refusal == LoomErrorCode.UniqueViolation)
+        else if (refusal is LoomErrorCode.UniqueViolation or MustWait)
         {
             deferred.Add(batch[0]);
         }
@@ -151,6 +156,9 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
         Reasons.Add(
             refusal switch
             {
+                0 when plan.Tables.HasRows =>
+                    "a key, a row's parent or a table's definition was written while the revert ran",
+                MustWait => "a foreign key needs the write of a row that is not reverted",
                 0 => "a key was written while the revert ran",
                 LoomErrorCode.UniqueViolation => "another record has taken a unique value",
                 LoomErrorCode.OutdatedMap => "an index cannot read an old value",
@@ -197,15 +205,25 @@ internal sealed class RevertRun(RevertPlan plan, ILoomStore store, ProgressLine 
     /// refusal.</returns>
     private async Task<LoomErrorCode?> TryAsync(TouchedKey[] keys)
     {
+        if (plan.Tables.MustWait(keys))
+        {
+            return MustWait;
+        }
+
         try
         {
-            Transaction writes = new([.. keys.Select(Unchanged)], [.. keys.Select(plan.OperationOf)], []);
+            Transaction writes = new(
+                [.. keys.Select(Unchanged), .. plan.Tables.ConditionsOf(keys)],
+                [.. keys.Select(plan.OperationOf)],
+                []
+            );
             TransactionResult result = await store.TransactAsync(writes, null, token);
             if (!result.Succeeded)
             {
                 return default(LoomErrorCode);
             }
 
+            Array.ForEach(keys, key => key.IsWritten = true);
             Written += keys.Length;
             HasOthersBetween |= LastRevision > 0 && result.Revision.Number > LastRevision + 1;
             LastRevision = result.Revision.Number;

@@ -37,6 +37,9 @@ internal sealed class TouchedKey(ReadOnlyMemory<byte> key, KeyRole role)
 
     public RevertAction Action { get; set; }
 
+    /// <summary>Whether the revert has applied its write of the key.</summary>
+    public bool IsWritten { get; set; }
+
     public bool NeedsWrite => Action is RevertAction.Restore or RevertAction.Change or RevertAction.Delete;
 
     /// <summary>About how many bytes the key's write and its condition take in a request.</summary>
