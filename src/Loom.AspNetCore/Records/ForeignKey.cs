@@ -1,7 +1,6 @@
 using System.Text;
 using Loom.Core.Model;
 using Loom.Core.Records;
-using Loom.Core.Runtime;
 using Loom.Core.Shapes;
 using Loom.Store.Mvcc;
 

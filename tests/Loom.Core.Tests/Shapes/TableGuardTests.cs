@@ -1,7 +1,6 @@
 using System.Text;
 using Loom.Core.Model;
 using Loom.Core.Shapes;
-using Loom.LowLevel;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
