@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 
 from support import PACKAGING, REPOSITORY, Case, free_ports, node, run
 
-LIBRARIES = ["Loom.AspNetCore", "Loom.Client", "Loom.Core", "Loom.Etcd", "Loom.Extensions", "Loom.Jobs", "Loom.Orleans", "Loom.Platform", "Loom.Raft", "Loom.S3", "Loom.Store", "Loom.Testing"]
+LIBRARIES = ["Loom.AspNetCore", "Loom.Client", "Loom.Core", "Loom.EntityFrameworkCore", "Loom.Etcd", "Loom.Extensions", "Loom.Jobs", "Loom.Orleans", "Loom.Platform", "Loom.Raft", "Loom.S3", "Loom.Store", "Loom.Testing"]
 RESTORED = os.environ.get("NUGET_PACKAGES") or Path.home() / ".nuget/packages"
 
 # The build of the tests has run the formatter and the analyzers.

@@ -7,6 +7,9 @@ namespace Loom.Core.Shapes;
 /// <param name="Key">The columns of the primary key, in the order of the parts of a record's key.</param>
 internal sealed record TableShape(string[] Key)
 {
+    /// <summary>Follows the name of a column in the rule that it must not be null.</summary>
+    public const string IsRequired = " is required";
+
     /// <summary>The foreign keys from this table to others.</summary>
     public ReferenceShape[]? References { get; init; }
 
@@ -17,13 +20,10 @@ internal sealed record TableShape(string[] Key)
     public string[]? Checked { get; init; }
 
     /// <summary>Returns the columns for which <see cref="Checked"/> has the rule that they must not be null.</summary>
-    public IEnumerable<string> RequiredColumns()
-    {
-        const string Suffix = " is required";
-        return from rule in Checked ?? []
-            where rule?.EndsWith(Suffix, StringComparison.Ordinal) == true
-            select rule[..^Suffix.Length];
-    }
+    public IEnumerable<string> RequiredColumns() =>
+        from rule in Checked ?? []
+        where rule?.EndsWith(IsRequired, StringComparison.Ordinal) == true
+        select rule[..^IsRequired.Length];
 }
 
 /// <summary>A foreign key. A row that has a null in one of its columns refers to no row.</summary>

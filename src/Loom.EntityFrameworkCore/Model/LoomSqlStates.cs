@@ -27,6 +27,9 @@ public static class LoomSqlStates
     /// <summary>Two rows would have the same key, or the same value in a unique index.</summary>
     public const string UniqueViolation = "23505";
 
+    /// <summary>The transaction has no savepoint with that name.</summary>
+    public const string InvalidSavepointSpecification = "3B001";
+
     /// <summary>Another transaction has changed what this one relied on. Run the whole transaction again.</summary>
     public const string SerializationFailure = "40001";
 

@@ -48,10 +48,20 @@ internal sealed class Saver(
                     .ConfigureAwait(false)
                 : null;
             int count = commands.Count;
+            await using IDbContextTransaction? asked = await BeginIfAskedAsync(isAsync, ct).ConfigureAwait(false);
             while (await TryWriteAsync(loom.Session, commands, added, limits).ConfigureAwait(false) is { } stale)
             {
                 await ThrowUnlessSuppressedAsync(stale, isAsync, ct).ConfigureAwait(false);
                 commands.Remove(stale);
+            }
+
+            if (isAsync && asked is not null)
+            {
+                await asked.CommitAsync(ct).ConfigureAwait(false);
+            }
+            else
+            {
+                asked?.Commit();
             }
 
             Addition = null;
@@ -120,6 +130,21 @@ internal sealed class Saver(
 
             return commands.Count;
         }
+    }
+
+    /// <summary>A save is atomic by itself. An application asks for a transaction so that its interceptors see one.</summary>
+    private async ValueTask<IDbContextTransaction?> BeginIfAskedAsync(bool isAsync, CancellationToken ct)
+    {
+        IRelationalConnection connection = RelationalDependencies.Connection;
+        if (
+            current.Context.Database.AutoTransactionBehavior != AutoTransactionBehavior.Always
+            || connection.CurrentTransaction is not null
+        )
+        {
+            return null;
+        }
+
+        return isAsync ? await connection.BeginTransactionAsync(ct).ConfigureAwait(false) : connection.BeginTransaction();
     }
 
     private async Task<List<RowCommand>> PrepareAsync(IList<IUpdateEntry> entries, IdPool ids)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Core.Shapes;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
 
@@ -15,7 +16,7 @@ internal sealed record RowRule(string Name, Func<TableRow, RowView, bool> Holds)
         {
             if (!column.IsNullable)
             {
-                yield return new($"{column.Name} is required", (row, _) => row[column] is not null);
+                yield return new(column.Name + TableShape.IsRequired, (row, _) => row[column] is not null);
             }
 
             if (column.Limits.MaxLength is { } length)

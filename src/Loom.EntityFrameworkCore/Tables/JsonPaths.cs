@@ -71,8 +71,11 @@ internal static class JsonPaths
             return (string?)stored ?? "null";
         }
 
+        // A converter may store a value for null, and the writer of the property takes no null.
         object own = Values.Cast(stored, Values.StoredTypeOf(mapping));
-        return mapping.JsonValueReaderWriter!.ToJsonString(mapping.Converter?.ConvertFromProvider(own) ?? own);
+        return (mapping.Converter is { } converter ? converter.ConvertFromProvider(own) : own) is { } value
+            ? mapping.JsonValueReaderWriter!.ToJsonString(value)
+            : Encoding.UTF8.GetString(StoredJson.Write(own));
     }
 
     /// <summary>Returns a document with one part replaced. As in PostgreSQL, nothing changes if the owner of that part is gone.</summary>

@@ -137,7 +137,8 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
     private int PositionOf(string name) =>
         savepoints.FindLastIndex(one => one.Name == name) is >= 0 and int position
             ? position
-            : throw new InvalidOperationException(
+            : throw new LoomDbException(
+                LoomSqlStates.InvalidSavepointSpecification,
                 $"The transaction has no savepoint '{name}'. Nothing was changed. Call CreateSavepoint first."
             );
 

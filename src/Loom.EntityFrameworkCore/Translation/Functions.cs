@@ -23,6 +23,9 @@ internal static class Functions
     /// <summary>An aggregate that takes a value, a separator, and then pairs of a key to sort by and whether it ascends.</summary>
     public const string StringAggregate = "STRING_AGG";
 
+    /// <summary>Takes a hash set of tuples, and the items of one tuple.</summary>
+    public const string InTuples = "IN_TUPLES";
+
     public const string Greatest = "GREATEST";
     public const string Least = "LEAST";
     public const string ByteLength = "LENGTH";
@@ -32,6 +35,7 @@ internal static class Functions
     {
         ["RAND"] = static (_, _) => Random.Shared.NextDouble(),
         ["NULLIF"] = static (all, _) => ValueEquality.Same(all[0], all[1]) ? null : all[0],
+        [InTuples] = static (all, _) => Values.Box(((HashSet<object?>)all[0]!).Contains(all[1..])),
         [Greatest] = static (all, _) => all.OfType<object>().Max(Values.Order),
         [Least] = static (all, _) => all.OfType<object>().Min(Values.Order),
         [ByteLength] = static (all, _) => (all[0] as byte[])?.Length,

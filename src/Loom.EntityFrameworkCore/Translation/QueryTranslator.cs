@@ -79,6 +79,49 @@ internal sealed class QueryTranslator : RelationalQueryableMethodTranslatingExpr
         return new(select, shaper.Type == element ? shaper : Expression.Convert(shaper, element));
     }
 
+    /// <summary>An element of a list in a column is a part of a document, so <c>ExecuteUpdate</c> can set it.</summary>
+    protected override ShapedQueryExpression? TranslateElementAtOrDefault(
+        ShapedQueryExpression source,
+        Expression index,
+        bool returnDefault
+    )
+    {
+        Expression shaper = (source.ShaperExpression as UnaryExpression)?.Operand ?? source.ShaperExpression;
+        if (
+            returnDefault
+            || source.QueryExpression
+                is not SelectExpression
+                {
+                    Tables: [TableValuedFunctionExpression { Arguments: [SqlExpression list] }],
+                    Predicate: null,
+                    GroupBy: [],
+                    IsDistinct: false,
+                    Limit: null,
+                    Offset: null,
+                    Orderings: [_],
+                } select
+            || !IsNaturallyOrdered(select)
+            || list is not (ColumnExpression or JsonScalarExpression)
+            || shaper is not ProjectionBindingExpression binding
+            || select.GetProjection(binding)
+                is not ColumnExpression { Name: Functions.ValueColumn, TypeMapping: { } mapping } element
+            || TranslateExpression(index) is not { } position
+        )
+        {
+            return base.TranslateElementAtOrDefault(source, index, returnDefault);
+        }
+
+        JsonScalarExpression? part = list as JsonScalarExpression;
+        JsonScalarExpression one = new(
+            part?.Json ?? list,
+            [.. part?.Path ?? [], new(position)],
+            element.Type,
+            mapping,
+            nullable: true
+        );
+        return source.UpdateQueryExpression(new SelectExpression(one, Aliases));
+    }
+
     protected override ShapedQueryExpression TransformJsonQueryToTable(JsonQueryExpression jsonQueryExpression)
     {
         ColumnExpression column = jsonQueryExpression.JsonColumn;

@@ -14,6 +14,7 @@ internal sealed class ScalarTranslator(
 {
     private static readonly MethodInfo ElementAt = ((Func<IEnumerable<byte>, int, byte>)Enumerable.ElementAt).Method;
 
+    private readonly QueryCompilationContext compilation = context;
     private readonly CallTranslator calls = new(dependencies.SqlExpressionFactory, dependencies.TypeMappingSource);
 
     public override SqlExpression GenerateGreatest(IReadOnlyList<SqlExpression> expressions, Type resultType) =>
@@ -54,6 +55,8 @@ internal sealed class ScalarTranslator(
                     }
                 } method,
             } => Call(method, [binaryExpression.Left, binaryExpression.Right]),
+            { NodeType: ExpressionType.Equal or ExpressionType.NotEqual }
+                when Tuples.Compare(binaryExpression) is { } byItems => Visit(byItems),
             _ => base.VisitBinary(binaryExpression),
         };
 
@@ -95,7 +98,31 @@ internal sealed class ScalarTranslator(
             return calls.Call(Functions.ConcatWithSeparator, typeof(string), all);
         }
 
-        return base.VisitMethodCall(methodCallExpression);
+        return TryContainsTuple(methodCallExpression) ?? base.VisitMethodCall(methodCallExpression);
+    }
+
+    private SqlExpression? TryContainsTuple(MethodCallExpression call)
+    {
+        if (
+            call is not { Method.Name: nameof(Queryable.Contains), Arguments: [var source, var tuple] }
+            || ListOf(source) is not { } list
+            || Tuples.ItemsOf(tuple) is not { } items
+            || TryVisit(items) is not { } values
+        )
+        {
+            return null;
+        }
+
+        ISqlExpressionFactory sql = Dependencies.SqlExpressionFactory;
+        SqlExpression[] all = [Tuples.SetOf(compilation, list, values), .. values.Select(sql.ApplyDefaultTypeMapping)!];
+        return sql.Function(Functions.InTuples, all, nullable: false, all.Select(_ => false), typeof(bool));
+
+        static QueryParameterExpression? ListOf(Expression source) =>
+            source switch
+            {
+                ParameterQueryRootExpression root => root.QueryParameterExpression,
+                _ => source as QueryParameterExpression,
+            };
     }
 
     private Expression Call(MethodBase method, IEnumerable<Expression> arguments) =>

@@ -26,7 +26,7 @@ public sealed class Products : LoomMap<long, Product>
 
 // end
 
-/// <summary>Runs the samples of ef-core.md.</summary>
+/// <summary>Runs the samples of maps-for-ef-users.md.</summary>
 [OnEachStore]
 internal sealed class EfCoreSampleTests
 {

@@ -91,7 +91,6 @@ internal sealed class TableCommandTests : WithTables
             await CorrectAsync(Orders, "1", "{}"),
             await MapAsync("del", Orders, "1"),
             await MapAsync("import", Orders, file, "--overwrite"),
-            await MapAsync("drop-index", Orders, "code"),
             await LoomAsync($"put {Orders}/r/x y"),
             await LoomAsync($"del {Orders}/ --prefix"),
         ];
@@ -116,6 +115,14 @@ internal sealed class TableCommandTests : WithTables
         // A copy of the rows is an ordinary map.
         await OutputAsync("import", "copy/Orders", file);
         await OutputAsync("del", "copy/Orders", "1");
+    }
+
+    [Test]
+    public async Task An_operator_can_drop_an_index_that_no_model_has_any_more()
+    {
+        await OutputAsync("drop-index", Orders, "code");
+
+        Assert.That(await OutputAsync("indexes", Orders), Does.Not.Contain("code"));
     }
 
     [Test]

@@ -1,3 +1,4 @@
+using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Query;
 using Microsoft.EntityFrameworkCore.Query.Associations.ComplexJson;
@@ -44,6 +45,9 @@ public class JsonUpdates(JsonUpdates.Own fixture) : JsonUpdateTestBase<JsonUpdat
     public class Own : JsonUpdateFixtureBase
     {
         protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+
+        public override DbContextOptionsBuilder AddOptions(DbContextOptionsBuilder builder) =>
+            base.AddOptions(builder).ConfigureWarnings(all => all.Ignore(CoreEventId.AccidentalScalarCollection));
 
         protected override void OnModelCreating(ModelBuilder modelBuilder, DbContext context)
         {

@@ -1,10 +1,12 @@
 using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Metadata.Builders;
 using Microsoft.EntityFrameworkCore.Query;
 using Microsoft.EntityFrameworkCore.Query.Inheritance;
 using Microsoft.EntityFrameworkCore.Query.Translations;
 using Microsoft.EntityFrameworkCore.Query.Translations.Temporal;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.EntityFrameworkCore.TestModels.NullSemanticsModel;
+using Microsoft.EntityFrameworkCore.TestModels.UpdatesModel;
 using Microsoft.EntityFrameworkCore.Update;
 
 namespace Loom.EntityFrameworkCore.Specification.Main;
@@ -53,6 +55,12 @@ public class Updates(Updates.Own fixture) : UpdatesRelationalTestBase<Updates.Ow
     public class Own : UpdatesRelationalFixture
     {
         protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+
+        protected override void OnModelCreating(ModelBuilder modelBuilder, DbContext context)
+        {
+            base.OnModelCreating(modelBuilder, context);
+            modelBuilder.Entity<ProductBase>().Property(one => one.Id).HasDefaultValueSql("gen_random_uuid()");
+        }
     }
 }
 
@@ -142,5 +150,31 @@ public class GraphUpdates(GraphUpdates.Own fixture) : GraphUpdatesTestBase<Graph
         protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 
         protected override string StoreName => "Graphs";
+
+        /// <summary>The suite leaves the defaults of columns to each provider.</summary>
+        protected override void OnModelCreating(ModelBuilder modelBuilder, DbContext context)
+        {
+            base.OnModelCreating(modelBuilder, context);
+            AddCruiser<Cruiser, AccessState>("AccessStateId");
+            AddCruiser<CruiserWithSentinel, AccessStateWithSentinel>("AccessStateWithSentinelId").HasSentinel(667);
+            AddDefault<SomethingOfCategoryA, int>("CategoryId", 1);
+            AddDefault<SomethingOfCategoryB, int>("CategoryId", 2);
+            AddDefault<CompositeKeyWith<int>, int>("PrimaryGroup", 1).HasSentinel(1);
+            AddDefault<CompositeKeyWith<bool>, bool>("PrimaryGroup", true);
+            AddDefault<CompositeKeyWith<bool?>, bool?>("PrimaryGroup", true);
+
+            PropertyBuilder AddDefault<TEntity, TValue>(string property, TValue value)
+                where TEntity : class => modelBuilder.Entity<TEntity>().Property<TValue>(property).HasDefaultValue(value);
+
+            PropertyBuilder AddCruiser<TCruiser, TState>(string stateKey)
+                where TCruiser : class
+                where TState : class
+            {
+                modelBuilder.Entity<TState>().Property(stateKey).ValueGeneratedNever();
+                modelBuilder.Entity<TState>().HasData(new { AccessStateId = 1, AccessStateWithSentinelId = 1 });
+                modelBuilder.Entity<TCruiser>().HasOne("UserState").WithMany("Users").HasForeignKey("IdUserState");
+                return AddDefault<TCruiser, int>("IdUserState", 1);
+            }
+        }
     }
 }

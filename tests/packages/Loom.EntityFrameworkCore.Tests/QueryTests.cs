@@ -48,6 +48,18 @@ public sealed class QueryTests : ShopTests
         Assert.That(one.Query(Open()).ToQueryString(), Does.Contain(one.Plan));
 
     [Test]
+    public async Task A_list_of_tuples_finds_the_rows_that_have_all_items_of_one()
+    {
+        await SaveAsync(new Product { Name = "a", Stock = 1 }, new Product { Name = "a", Stock = 2 }, new Product { Name = "b", Stock = 2 });
+        List<(string, int)> wanted = [("a", 1), ("b", 2), ("b", 1)];
+        IQueryable<int> ids = Open().Products.Where(one => wanted.Contains(ValueTuple.Create(one.Name, one.Stock))).Select(one => one.Id);
+
+        Assert.That(await ids.ToListAsync(), Is.EqualTo([1, 3]));
+        wanted = [("a", 2)];
+        Assert.That(await ids.ToListAsync(), Is.EqualTo([2]));
+    }
+
+    [Test]
     public async Task The_log_has_the_plan_and_no_value_of_a_parameter()
     {
         List<string> log = [];

@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Tests.Support;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata.Builders;
@@ -135,6 +136,37 @@ public sealed class SchemaTests : ShopTests
                 db.Add(new Product());
                 await db.SaveChangesAsync(token);
             }
+        }
+    }
+
+    [Test]
+    public async Task A_unique_index_that_left_the_model_holds_until_it_is_dropped_and_returns_for_a_model_that_has_it()
+    {
+        DbContext strict = Release(note => Coded(note).HasIndex("Code").IsUnique());
+        Notes(strict).Add(new Bag { ["Code"] = "a" });
+        await strict.SaveChangesAsync();
+        await DropIndexAsync();
+        Notes(strict).Add(new Bag { ["Code"] = "b" });
+        await strict.SaveChangesAsync();
+
+        DbContext loose = Release(note => Coded(note));
+        Notes(loose).Add(new Bag { ["Code"] = "a" });
+        Assert.That((await FailureOfAsync(() => loose.SaveChangesAsync())).Message, Does.Contain("map drop-index"));
+        await DropIndexAsync();
+        Assert.That(await loose.SaveChangesAsync(), Is.EqualTo(1));
+
+        static EntityTypeBuilder Coded(EntityTypeBuilder note)
+        {
+            Titled(note).Property<string>("Code");
+            return note;
+        }
+
+        // This is the transaction that `loom map drop-index` sends.
+        async Task DropIndexAsync()
+        {
+            MapKeys map = new("db/Notes");
+            StoredIndex index = StoredIndex.ReadAll(await Store.RangeAsync(StoredIndex.Query(map.Records))).Single();
+            await Store.TransactAsync(new([], [IndexOperation.Of(IndexAction.Drop, map, index.Id)], []));
         }
     }
 

@@ -324,7 +324,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.TableWriteRefused,
             "table of EF Core",
-            "Only a DbContext may change the rows and indexes of a table, because other writers do not check its columns and foreign keys.",
+            "Only a DbContext may change the rows of a table, because other writers do not check its columns and foreign keys.",
             "Write through the DbContext. To remove a whole database, call Database.EnsureDeleted(). To undo a wrong change, use loom revert."
         ),
         new(

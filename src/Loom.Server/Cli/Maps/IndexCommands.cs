@@ -80,7 +80,6 @@ internal static class IndexCommands
         return MapCommands.OnMap(common, command, async (parsed, map) =>
         {
             MapState state = await map.RequireStateAsync();
-            map.RequireNoTable(state);
             StoredIndex index = map.RequireIndex(state, parsed.GetRequiredValue(name));
             Transaction drop = new([], [IndexOperation.Of(IndexAction.Drop, map.Keys, index.Id)], []);
             TransactionResult result = await map.Session.Client.WriteAsync(store =>

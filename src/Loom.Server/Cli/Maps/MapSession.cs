@@ -35,23 +35,14 @@ internal sealed class MapSession(CommandSession session, string name)
                 "loom map list shows the maps"
             );
 
-    /// <summary>Throws if the map is a table of EF Core. A command calls it before it changes the shape or an index.</summary>
-    public void RequireNoTable(MapState state)
-    {
-        if (state.IsTable)
-        {
-            throw Session.Client.Translate(Refusals.OfTable(Keys.Name), write: true);
-        }
-    }
-
-    /// <inheritdoc cref="RequireNoTable"/>
+    /// <summary>Throws if the map is a table of EF Core. A command calls it before it changes the shape.</summary>
     public async Task RequireNoTableAsync()
     {
         try
         {
-            if (MapKeys.MayBeTable(Keys.Name.Span))
+            if (MapKeys.MayBeTable(Keys.Name.Span) && (await ReadStateAsync()).IsTable)
             {
-                RequireNoTable(await ReadStateAsync());
+                throw Session.Client.Translate(Refusals.OfTable(Keys.Name), write: true);
             }
         }
         catch (CommandException refusal) when (refusal.Code == LoomError.NameOf(LoomErrorCode.PermissionDenied))
