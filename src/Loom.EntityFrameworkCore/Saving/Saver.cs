@@ -144,7 +144,9 @@ internal sealed class Saver(
             return null;
         }
 
-        return isAsync ? await connection.BeginTransactionAsync(ct).ConfigureAwait(false) : connection.BeginTransaction();
+        return isAsync
+            ? await connection.BeginTransactionAsync(ct).ConfigureAwait(false)
+            : connection.BeginTransaction();
     }
 
     private async Task<List<RowCommand>> PrepareAsync(IList<IUpdateEntry> entries, IdPool ids)

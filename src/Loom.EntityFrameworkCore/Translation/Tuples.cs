@@ -50,7 +50,11 @@ internal static class Tuples
     /// <param name="context">The compilation.</param>
     /// <param name="list">The parameter with the list.</param>
     /// <param name="items">The values with which the items of each tuple are compared.</param>
-    public static SqlExpression SetOf(QueryCompilationContext context, QueryParameterExpression list, SqlExpression[] items)
+    public static SqlExpression SetOf(
+        QueryCompilationContext context,
+        QueryParameterExpression list,
+        SqlExpression[] items
+    )
     {
         RelationalTypeMapping?[] mappings = Array.ConvertAll(items, item => item.TypeMapping);
         Func<QueryContext, HashSet<object?>> build = query =>
@@ -82,7 +86,7 @@ internal static class Tuples
         tuple is ITuple items
             ? Enumerable.Range(0, items.Length).Select(i => items[i])
             : from item in tuple.GetType().GetConstructors().Single().GetParameters()
-                select tuple.GetType().GetProperty(item.Name!)!.GetValue(tuple);
+            select tuple.GetType().GetProperty(item.Name!)!.GetValue(tuple);
 
     private sealed class SetMapping() : RelationalTypeMapping("set", typeof(HashSet<object?>))
     {

@@ -164,7 +164,8 @@ public class GraphUpdates(GraphUpdates.Own fixture) : GraphUpdatesTestBase<Graph
             AddDefault<CompositeKeyWith<bool?>, bool?>("PrimaryGroup", true);
 
             PropertyBuilder AddDefault<TEntity, TValue>(string property, TValue value)
-                where TEntity : class => modelBuilder.Entity<TEntity>().Property<TValue>(property).HasDefaultValue(value);
+                where TEntity : class =>
+                modelBuilder.Entity<TEntity>().Property<TValue>(property).HasDefaultValue(value);
 
             PropertyBuilder AddCruiser<TCruiser, TState>(string stateKey)
                 where TCruiser : class

@@ -50,9 +50,15 @@ public sealed class QueryTests : ShopTests
     [Test]
     public async Task A_list_of_tuples_finds_the_rows_that_have_all_items_of_one()
     {
-        await SaveAsync(new Product { Name = "a", Stock = 1 }, new Product { Name = "a", Stock = 2 }, new Product { Name = "b", Stock = 2 });
+        await SaveAsync(
+            new Product { Name = "a", Stock = 1 },
+            new Product { Name = "a", Stock = 2 },
+            new Product { Name = "b", Stock = 2 }
+        );
         List<(string, int)> wanted = [("a", 1), ("b", 2), ("b", 1)];
-        IQueryable<int> ids = Open().Products.Where(one => wanted.Contains(ValueTuple.Create(one.Name, one.Stock))).Select(one => one.Id);
+        IQueryable<int> ids = Open()
+            .Products.Where(one => wanted.Contains(ValueTuple.Create(one.Name, one.Stock)))
+            .Select(one => one.Id);
 
         Assert.That(await ids.ToListAsync(), Is.EqualTo([1, 3]));
         wanted = [("a", 2)];
