@@ -129,6 +129,15 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             }
         }
 
+        // PostgreSQL checks foreign keys last, so a statement that breaks both kinds of rule reports the duplicate.
+        foreach ((TableRow? old, TableRow? next) in written)
+        {
+            if (Present(next) is { } present)
+            {
+                RequireUnique(old, present);
+            }
+        }
+
         foreach ((TableRow? old, TableRow? next) in written)
         {
             if (old is not null)
@@ -136,13 +145,14 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
                 RequireNoOrphans(old, next);
             }
 
-            // A cascade may have deleted or changed the row since.
-            if (next is not null && Unlogged.Get(next.Table, next.Id) is { } present)
+            if (Present(next) is { } present)
             {
-                RequireUnique(old, present);
                 RequireParents(old, present);
             }
         }
+
+        // A cascade may have deleted or changed the row since.
+        TableRow? Present(TableRow? row) => row is null ? null : Unlogged.Get(row.Table, row.Id);
     }
 
     private static bool Cascades(Reference reference) =>
