@@ -141,6 +141,7 @@ internal sealed class Committer(LoomDatabase database, Statement statement, Comm
                 || DbErrors.OfComputation(error) is not null
             )
         {
+            RequireNoWriter(workspace.Obstacle, stored);
             return new(
                 workspace.Log.ToConditions(stored),
                 [],
@@ -163,6 +164,21 @@ internal sealed class Committer(LoomDatabase database, Statement statement, Comm
         }
 
         return new([.. workspace.Log.ToConditions(stored), .. conditions], writes, stored.Inherited, Error: null);
+    }
+
+    /// <summary>Makes a statement without a transaction wait for the writer of the row that has failed it.</summary>
+    private void RequireNoWriter(TableRow? obstacle, Snapshot stored)
+    {
+        if (obstacle is null || Locks is not null || Creates is not null)
+        {
+            return;
+        }
+
+        RowLock wanted = RowLock.OnRow(obstacle);
+        if (LockEntry.Read(LockEntry.RangesOf(database, [wanted]), stored.Read).Count > 0)
+        {
+            throw new LocksNeededException([(wanted, obstacle.Table)]);
+        }
     }
 
     /// <summary>Returns the condition that a table exists. It also shows the store that this writer keeps the table's rules.</summary>

@@ -84,6 +84,22 @@ internal sealed class HeldLocks(LoomDatabase database)
         }
     }
 
+    /// <summary>Waits for the transactions that lock a row now, and does not keep its lock.</summary>
+    /// <returns>Whether there were any.</returns>
+    public async Task<bool> WaitForWritersAsync(TableRow row, CommandLimits limits)
+    {
+        RowLock wanted = RowLock.OnRow(row);
+        if (Holds(wanted) || !Look(LockEntry.RangesOf(database, [wanted]), out _).Overlapping(wanted).Any())
+        {
+            return false;
+        }
+
+        int before = held.Count;
+        await AcquireAsync([(wanted, row.Table)], limits).ConfigureAwait(false);
+        await ReleaseAsync(before).ConfigureAwait(false);
+        return true;
+    }
+
     /// <summary>Returns the deletes with which a commit releases all locks.</summary>
     public IEnumerable<Operation> ReleaseWrites() => held.Keys.Select(DeleteOf);
 

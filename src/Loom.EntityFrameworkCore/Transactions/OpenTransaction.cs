@@ -24,6 +24,7 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
     private Changes changes = Changes.None;
     private ImmutableList<AddedWrites> added = [];
     private Revision pinned;
+    private TableRow? obstacle;
 
     private bool ReadsOneRevision =>
         level is IsolationLevel.RepeatableRead or IsolationLevel.Snapshot or IsolationLevel.Serializable;
@@ -43,9 +44,7 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
         int locksBefore = locks.Count;
         try
         {
-            (Workspace workspace, int count) = ReadsOneRevision
-                ? await RunAtSnapshotAsync(statement, limits).ConfigureAwait(false)
-                : await RunAtNewestAsync(statement, limits).ConfigureAwait(false);
+            (Workspace workspace, int count) = await RunPastObstaclesAsync(statement, limits).ConfigureAwait(false);
             changes = workspace.Changes;
             added = more is null ? added : added.Add(more);
             return count;
@@ -162,8 +161,44 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
 
         (Workspace, int) Run()
         {
-            Workspace workspace = new(new(database, revision, meter), changes, reads);
-            return (workspace, statement.Run(workspace));
+            Workspace workspace = new(new(database, revision, meter), changes, revision == pinned ? reads : null);
+            try
+            {
+                return (workspace, statement.Run(workspace));
+            }
+            finally
+            {
+                obstacle = workspace.Obstacle;
+            }
+        }
+    }
+
+    /// <summary>A duplicate or a child fails a statement only once its writer has ended, because that one may remove it.</summary>
+    private async Task<(Workspace Workspace, int Count)> RunPastObstaclesAsync(Statement statement, CommandLimits limits)
+    {
+        long startedAt = Stopwatch.GetTimestamp();
+        for (CommandLimits rest = limits; ; rest = Rest(limits, startedAt))
+        {
+            obstacle = null;
+            try
+            {
+                return await (ReadsOneRevision ? RunAtSnapshotAsync(statement, rest) : RunAtNewestAsync(statement, rest)).ConfigureAwait(false);
+            }
+            catch (LoomDbException) when (obstacle is { } row)
+            {
+                bool hasWaited = await locks.WaitForWritersAsync(row, rest).ConfigureAwait(false);
+                if (ReadsOneRevision)
+                {
+                    // This throws unless the row was in the way only in the snapshot. Then a new transaction would succeed.
+                    _ = await RunAsync(statement, database.LocalRevision, rest).ConfigureAwait(false);
+                    throw DbErrors.Changed();
+                }
+
+                if (!hasWaited)
+                {
+                    throw;
+                }
+            }
         }
     }
 

@@ -34,6 +34,9 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
     /// <summary>The rows that this statement has written, and no earlier one.</summary>
     public List<(Table Table, ReadOnlyMemory<byte> Id)> Written { get; } = [];
 
+    /// <summary>The stored row because of which the statement has failed: a duplicate or a child. Otherwise null.</summary>
+    public TableRow? Obstacle { get; private set; }
+
     private RowView Unlogged => new(stored, Changes);
 
     /// <summary>Returns the tables for a statement that searches for its rows.</summary>
@@ -47,8 +50,9 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
     /// <param name="hasNewId">Whether a counter has given a part of its key, so that no other writer wants that key.</param>
     public void Insert(TableRow row, bool hasNewId = false)
     {
-        if (Get(row.Table, row.Id) is not null)
+        if (Get(row.Table, row.Id) is { } other)
         {
+            NoteObstacle(other);
             throw RuleErrors.Duplicate(row.Table.Key);
         }
 
@@ -191,6 +195,8 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
         }
     }
 
+    private void NoteObstacle(TableRow row) => Obstacle = Changes.Of(row.Table)?.Rows.ContainsKey(row.Id) == true ? null : row;
+
     private void Cascade(TableRow deleted)
     {
         foreach (Reference reference in deleted.Table.Children.Where(Cascades))
@@ -233,6 +239,7 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             )
             {
                 Log.NoteRow(child.Table, child.Id, child);
+                NoteObstacle(child);
                 throw RuleErrors.HasChildren(reference);
             }
         }
@@ -293,6 +300,7 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             )
             {
                 Log.NoteRow(other.Table, other.Id, other);
+                NoteObstacle(other);
                 throw RuleErrors.Duplicate(index);
             }
         }

@@ -1,5 +1,7 @@
+using System.Data;
 using System.Data.Common;
 using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.EntityFrameworkCore;
 using NUnit.Framework;
 
@@ -43,9 +45,47 @@ internal sealed class FoundTests
         Assert.That(await StateOfAsync(update), Is.EqualTo(LoomSqlStates.UniqueViolation));
     }
 
+    [Test]
+    public async Task An_insert_waits_for_the_transaction_that_deletes_its_duplicate([Values] bool sharesKey, [Values] bool inTransaction, [Values] bool deleteCommits)
+    {
+        await other.Database.BeginTransactionAsync();
+        await other.All.Where(one => one.Id == 1).ExecuteDeleteAsync();
+        if (inTransaction)
+        {
+            await db.Database.BeginTransactionAsync();
+        }
+
+        db.Add(sharesKey ? new Account(1, 0, null, null) : new Account(3, 0, 1, null));
+        Task insert = db.SaveChangesAsync();
+        await Wait.UntilAsync(() => insert.IsCompleted || LoomStage.HasWaiters(store.Store, 1));
+        await (deleteCommits ? other.Database.CommitTransactionAsync() : other.Database.RollbackTransactionAsync());
+
+        Assert.That(await StateOfAsync(insert), Is.EqualTo(deleteCommits ? null : LoomSqlStates.UniqueViolation));
+    }
+
+    /// <summary>PostgreSQL inserts the row. Loom cannot, but its error must be one that a retry cures.</summary>
+    [Test]
+    public async Task A_duplicate_that_only_the_snapshot_has_is_a_conflict()
+    {
+        await db.Database.BeginTransactionAsync(IsolationLevel.RepeatableRead);
+        await db.All.CountAsync();
+        await other.All.Where(one => one.Id == 1).ExecuteDeleteAsync();
+
+        db.Add(new Account(1, 0, null, null));
+
+        Assert.That(await StateOfAsync(db.SaveChangesAsync()), Is.EqualTo(LoomSqlStates.SerializationFailure));
+    }
+
     private static async Task<string?> StateOfAsync(Task statement)
     {
-        await statement.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return (statement.Exception?.GetBaseException() as DbException)?.SqlState;
+        try
+        {
+            await statement;
+            return null;
+        }
+        catch (Exception error) when (error.GetBaseException() is DbException cause)
+        {
+            return cause.SqlState;
+        }
     }
 }

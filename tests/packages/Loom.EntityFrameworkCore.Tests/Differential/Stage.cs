@@ -108,14 +108,17 @@ internal abstract class Stage(DbContextOptions options) : IAsyncDisposable
 
 internal sealed class LoomStage(LoomStore store) : Stage(new DbContextOptionsBuilder().UseLoom(store, loom => loom.CommandTimeout(0)).Options)
 {
-    protected override Task<bool> AllWaitAsync(int[] callers)
+    /// <summary>Returns whether so many transactions wait for a lock, and none is in a deadlock.</summary>
+    public static bool HasWaiters(LoomStore store, int count)
     {
         LoomDatabase database = LoomDatabase.Of(store, LoomDatabase.DefaultName);
         List<LockEntry> entries = LockEntry.Read([LockEntry.AllOf(database)], query => store.Range(query));
         LockTable locks = new(entries);
         string[] waiters = [.. entries.Where(entry => locks.Before(entry).Any()).Select(entry => entry.Owner).Distinct()];
-        return Task.FromResult(waiters.Length == callers.Length && !waiters.Any(locks.ClosesCycle));
+        return waiters.Length == count && !waiters.Any(locks.ClosesCycle);
     }
+
+    protected override Task<bool> AllWaitAsync(int[] callers) => Task.FromResult(HasWaiters(store, callers.Length));
 }
 
 /// <summary>
