@@ -23,7 +23,7 @@ internal sealed class Comparison : IAsyncDisposable
         this.seed = seed;
         sides =
         [
-            new("PostgreSQL", model, new DbContextOptionsBuilder().UseNpgsql(server.ConnectionString, SortNullsFirst)) { Schema = $"seed{seed}" },
+            new("PostgreSQL", model, new DbContextOptionsBuilder().UseNpgsql(server.ConnectionString, ActLikeLoom)) { Schema = $"seed{seed}" },
             new("Loom", model, new DbContextOptionsBuilder().UseLoom(store.Store)),
             new("Loom without plain indexes", model, new DbContextOptionsBuilder().UseLoom(store.Store, "bare")) { HasPlainIndexes = false },
         ];
@@ -94,9 +94,14 @@ internal sealed class Comparison : IAsyncDisposable
         await store.DisposeAsync();
     }
 
-    /// <summary>Npgsql has this switch for its own run of EF Core's tests.</summary>
-    private static void SortNullsFirst(NpgsqlDbContextOptionsBuilder npgsql) =>
+    private static void ActLikeLoom(NpgsqlDbContextOptionsBuilder npgsql)
+    {
+        // In a batch, the error of a later row would hide that an earlier one is gone.
+        npgsql.MaxBatchSize(1);
+
+        // Nulls sort first. Npgsql has this switch for its own run of EF Core's tests.
         npgsql.GetType().GetMethod("ReverseNullOrdering", BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)!.Invoke(npgsql, [true]);
+    }
 
     private static string Lacking(string rows, string others)
     {

@@ -97,10 +97,13 @@ internal sealed record Move(int Number, int Caller, Verb Verb, Account Values)
 /// <param name="InTransaction">For each caller, whether it has a transaction. Otherwise each statement commits alone.</param>
 /// <param name="Rows">The rows at the start.</param>
 /// <param name="Moves">The statements.</param>
-/// <param name="HasOnlyBalances">Whether no statement takes or frees a key, a code or a parent.</param>
-internal sealed record Interleaving(IsolationLevel Level, bool[] InTransaction, Account[] Rows, Move[] Moves, bool HasOnlyBalances)
+/// <param name="HasParents">Whether rows refer to others.</param>
+internal sealed record Interleaving(IsolationLevel Level, bool[] InTransaction, Account[] Rows, Move[] Moves, bool HasParents)
 {
     public const int MaxCallers = 3;
+
+    /// <summary>Whether an id may be deleted and then be given to a new row.</summary>
+    public bool ReusesIds => Moves.Any(one => one.Verb == Verb.Delete) && Moves.Any(one => one.Verb == Verb.Insert);
 
     public static Interleaving Draw(IsolationLevel level, Random random)
     {
@@ -127,7 +130,7 @@ internal sealed record Interleaving(IsolationLevel Level, bool[] InTransaction, 
             moves.Add(new(moves.Count, caller, verb, new(id, random.Pick([-7, -3, 6, 11]), code, parent)));
         }
 
-        return new(level, inTransaction, [new(1, 10, 1, null), new(2, 15, 2, null), new(3, 5, null, hasParents ? 1 : null)], [.. moves], verbs == balances);
+        return new(level, inTransaction, [new(1, 10, 1, null), new(2, 15, 2, null), new(3, 5, null, hasParents ? 1 : null)], [.. moves], hasParents);
 
         Queue<Verb> Script(bool isTransaction) =>
             new([

@@ -35,7 +35,7 @@ internal static class Shown
         error switch
         {
             null => null,
-            DbUpdateConcurrencyException => "error stale",
+            DbUpdateConcurrencyException { InnerException: null } => "error stale",
             DbException { SqlState: { } state } => $"error {state}",
             _ => Error(error.InnerException),
         };
