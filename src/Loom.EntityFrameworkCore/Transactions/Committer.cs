@@ -175,7 +175,7 @@ internal sealed class Committer(LoomDatabase database, Statement statement, Comm
         }
 
         RowLock wanted = RowLock.OnRow(obstacle);
-        if (LockEntry.Read(LockEntry.RangesOf(database, [wanted]), stored.Read).Count > 0)
+        if (RowLockEntry.Read(RowLockEntry.RangesOf(database, [wanted]), stored.Read).Count > 0)
         {
             throw new LocksNeededException([(wanted, obstacle.Table)]);
         }

@@ -89,7 +89,7 @@ internal sealed class HeldLocks(LoomDatabase database)
     public async Task<bool> WaitForWritersAsync(TableRow row, CommandLimits limits)
     {
         RowLock wanted = RowLock.OnRow(row);
-        if (Holds(wanted) || !Look(LockEntry.RangesOf(database, [wanted]), out _).Overlapping(wanted).Any())
+        if (Holds(wanted) || !Look(RowLockEntry.RangesOf(database, [wanted]), out _).Overlapping(wanted).Any())
         {
             return false;
         }

@@ -174,7 +174,10 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
     }
 
     /// <summary>A duplicate or a child fails a statement only once its writer has ended, because that one may remove it.</summary>
-    private async Task<(Workspace Workspace, int Count)> RunPastObstaclesAsync(Statement statement, CommandLimits limits)
+    private async Task<(Workspace Workspace, int Count)> RunPastObstaclesAsync(
+        Statement statement,
+        CommandLimits limits
+    )
     {
         long startedAt = Stopwatch.GetTimestamp();
         for (CommandLimits rest = limits; ; rest = Rest(limits, startedAt))
@@ -182,7 +185,9 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
             obstacle = null;
             try
             {
-                return await (ReadsOneRevision ? RunAtSnapshotAsync(statement, rest) : RunAtNewestAsync(statement, rest)).ConfigureAwait(false);
+                return await (
+                    ReadsOneRevision ? RunAtSnapshotAsync(statement, rest) : RunAtNewestAsync(statement, rest)
+                ).ConfigureAwait(false);
             }
             catch (LoomDbException) when (obstacle is { } row)
             {

@@ -195,7 +195,8 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
         }
     }
 
-    private void NoteObstacle(TableRow row) => Obstacle = Changes.Of(row.Table)?.Rows.ContainsKey(row.Id) == true ? null : row;
+    private void NoteObstacle(TableRow row) =>
+        Obstacle = Changes.Of(row.Table)?.Rows.ContainsKey(row.Id) == true ? null : row;
 
     private void Cascade(TableRow deleted)
     {

@@ -23,9 +23,15 @@ internal sealed class Comparison : IAsyncDisposable
         this.seed = seed;
         sides =
         [
-            new("PostgreSQL", model, new DbContextOptionsBuilder().UseNpgsql(server.ConnectionString, ActLikeLoom)) { Schema = $"seed{seed}" },
+            new("PostgreSQL", model, new DbContextOptionsBuilder().UseNpgsql(server.ConnectionString, ActLikeLoom))
+            {
+                Schema = $"seed{seed}",
+            },
             new("Loom", model, new DbContextOptionsBuilder().UseLoom(store.Store)),
-            new("Loom without plain indexes", model, new DbContextOptionsBuilder().UseLoom(store.Store, "bare")) { HasPlainIndexes = false },
+            new("Loom without plain indexes", model, new DbContextOptionsBuilder().UseLoom(store.Store, "bare"))
+            {
+                HasPlainIndexes = false,
+            },
         ];
     }
 
@@ -54,7 +60,10 @@ internal sealed class Comparison : IAsyncDisposable
             }
         }
 
-        string outcome = expected.StartsWith("error", StringComparison.Ordinal) ? expected : expected is "" or "0" ? "no rows" : "ok";
+        string outcome =
+            expected.StartsWith("error", StringComparison.Ordinal) ? expected
+            : expected is "" or "0" ? "no rows"
+            : "ok";
         string kind = $"{step.Kind}: {outcome}";
         Tally[kind] = Tally.GetValueOrDefault(kind) + 1;
         if (step.Kind is not ("query" or "table"))
@@ -66,23 +75,16 @@ internal sealed class Comparison : IAsyncDisposable
     }
 
     /// <summary>Compares all rows of a table, and notes them for later draws.</summary>
-    public Task CompareAsync(DrawnTable table) =>
-        RunAsync(
-            new(
-                "table",
-                table.Name,
-                async db =>
+    public Task CompareAsync(DrawnTable table) => RunAsync(new("table", table.Name, async db =>
+            {
+                List<Row> rows = await db.Set<Row>(table.Name).ToListAsync();
+                if (db == Postgres)
                 {
-                    List<Row> rows = await db.Set<Row>(table.Name).ToListAsync();
-                    if (db == Postgres)
-                    {
-                        table.Present = [.. rows.OrderBy(Shown.Value, StringComparer.Ordinal)];
-                    }
-
-                    return Shown.Rows(rows, isSorted: false);
+                    table.Present = [.. rows.OrderBy(Shown.Value, StringComparer.Ordinal)];
                 }
-            )
-        );
+
+                return Shown.Rows(rows, isSorted: false);
+            }));
 
     public async ValueTask DisposeAsync()
     {
@@ -100,7 +102,10 @@ internal sealed class Comparison : IAsyncDisposable
         npgsql.MaxBatchSize(1);
 
         // Nulls sort first. Npgsql has this switch for its own run of EF Core's tests.
-        npgsql.GetType().GetMethod("ReverseNullOrdering", BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)!.Invoke(npgsql, [true]);
+        npgsql
+            .GetType()
+            .GetMethod("ReverseNullOrdering", BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)!
+            .Invoke(npgsql, [true]);
     }
 
     private static string Lacking(string rows, string others)
@@ -113,7 +118,10 @@ internal sealed class Comparison : IAsyncDisposable
     private async Task<string> RunAsync(Side side, Step step)
     {
         // On Loom a failed statement does not abort its transaction.
-        IDbContextTransaction? guarded = side == Postgres && step.Kind.StartsWith("Execute", StringComparison.Ordinal) ? side.Database.CurrentTransaction : null;
+        IDbContextTransaction? guarded =
+            side == Postgres && step.Kind.StartsWith("Execute", StringComparison.Ordinal)
+                ? side.Database.CurrentTransaction
+                : null;
         await (guarded?.CreateSavepointAsync("statement") ?? Task.CompletedTask);
         side.Commands.Texts.Clear();
         try
@@ -142,10 +150,15 @@ internal sealed class Comparison : IAsyncDisposable
             --- The last writes:
             {string.Join('\n', history.TakeLast(3))}
             --- The model:
-            {Postgres.Database.GenerateCreateScript().ReplaceLineEndings("").Replace(";", ";\n", StringComparison.Ordinal)}
+            {Postgres.Database.GenerateCreateScript().ReplaceLineEndings("").Replace(
+                ";",
+                ";\n",
+                StringComparison.Ordinal
+            )}
             """;
 
-    private sealed class Side(string name, DrawnModel model, DbContextOptionsBuilder options) : DbContext(options.Options)
+    private sealed class Side(string name, DrawnModel model, DbContextOptionsBuilder options)
+        : DbContext(options.Options)
     {
         public string Name => name;
 
@@ -161,7 +174,8 @@ internal sealed class Comparison : IAsyncDisposable
                 .ReplaceService<IModelCacheKeyFactory, ModelOfEachContext>()
                 .AddInterceptors(Commands);
 
-        protected override void OnModelCreating(ModelBuilder modelBuilder) => model.Build(modelBuilder.HasDefaultSchema(Schema), HasPlainIndexes);
+        protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+            model.Build(modelBuilder.HasDefaultSchema(Schema), HasPlainIndexes);
     }
 
     private sealed class ModelOfEachContext : IModelCacheKeyFactory

@@ -38,10 +38,16 @@ internal sealed class DrawnModel
 
             foreach (DrawnColumn column in table.Columns)
             {
-                PropertyBuilder property = entity.IndexerProperty(column.Declared, column.Name).IsRequired(column.IsRequired).ValueGeneratedNever();
+                PropertyBuilder property = entity
+                    .IndexerProperty(column.Declared, column.Name)
+                    .IsRequired(column.IsRequired)
+                    .ValueGeneratedNever();
                 if (column.HasLimit)
                 {
-                    _ = column.Kind.Type == typeof(string) ? property.HasMaxLength(DrawnColumn.Limit) : property.HasPrecision(DrawnColumn.Limit + 2, 2);
+                    _ =
+                        column.Kind.Type == typeof(string)
+                            ? property.HasMaxLength(DrawnColumn.Limit)
+                            : property.HasPrecision(DrawnColumn.Limit + 2, 2);
                 }
             }
 
@@ -51,9 +57,14 @@ internal sealed class DrawnModel
                 entity.HasAlternateKey(Names(alternate));
             }
 
-            foreach ((int i, DrawnIndex index) in table.Indexes.Index().Where(one => hasPlainIndexes || one.Item.IsUnique))
+            foreach (
+                (int i, DrawnIndex index) in table.Indexes.Index().Where(one => hasPlainIndexes || one.Item.IsUnique)
+            )
             {
-                entity.HasIndex(Names(index.Columns), $"IX_{table}_{i}").IsUnique(index.IsUnique).HasFilter(index.Filter);
+                entity
+                    .HasIndex(Names(index.Columns), $"IX_{table}_{i}")
+                    .IsUnique(index.IsUnique)
+                    .HasFilter(index.Filter);
             }
         }
 
@@ -76,7 +87,8 @@ internal sealed class DrawnModel
         DrawnColumn column = new(table, $"{prefix}{table.Columns.Count}", kind, isRequired)
         {
             Declared = isRequired && (prefix != "C" || random.OneIn(2)) ? kind.Plain : kind.Type,
-            HasLimit = prefix == "C" && (kind.Plain == typeof(string) || kind.Plain == typeof(decimal)) && random.OneIn(2),
+            HasLimit =
+                prefix == "C" && (kind.Plain == typeof(string) || kind.Plain == typeof(decimal)) && random.OneIn(2),
             Spread = spread,
         };
         table.Columns.Add(column);
@@ -85,7 +97,11 @@ internal sealed class DrawnModel
 
     private DrawnColumn[] DrawKey(DrawnTable table, string prefix) =>
         random.OneIn(3)
-            ? [Add(table, prefix, random.Pick(ColumnKind.OfKeys), true, 5), Add(table, prefix, random.Pick(ColumnKind.OfKeys), true, 16)]
+            ?
+            [
+                Add(table, prefix, random.Pick(ColumnKind.OfKeys), true, 5),
+                Add(table, prefix, random.Pick(ColumnKind.OfKeys), true, 16),
+            ]
             : [Add(table, prefix, random.Pick(ColumnKind.OfKeys), true, int.MaxValue)];
 
     private void DrawColumns(DrawnTable table)
@@ -105,7 +121,10 @@ internal sealed class DrawnModel
         {
             // The first reference makes a chain of the tables, and the second goes anywhere.
             DrawnTable? parent = slot == 0 ? Tables.ElementAtOrDefault(Tables.Count - 2) : random.Pick(Tables);
-            if (parent is null || (slot == 1 && (random.OneIn(4) || References.Any(one => one.Parent == parent && one.Up == up))))
+            if (
+                parent is null
+                || (slot == 1 && (random.OneIn(4) || References.Any(one => one.Parent == parent && one.Up == up)))
+            )
             {
                 continue;
             }
@@ -115,9 +134,20 @@ internal sealed class DrawnModel
                 child.References.FirstOrDefault()?.OnDelete switch
                 {
                     DeleteBehavior.Cascade => [DeleteBehavior.Cascade, DeleteBehavior.SetNull],
-                    DeleteBehavior.Restrict or DeleteBehavior.NoAction => [DeleteBehavior.Restrict, DeleteBehavior.SetNull],
+                    DeleteBehavior.Restrict or DeleteBehavior.NoAction =>
+                    [
+                        DeleteBehavior.Restrict,
+                        DeleteBehavior.SetNull,
+                    ],
                     _ when slot == 1 => [DeleteBehavior.Cascade, DeleteBehavior.SetNull, DeleteBehavior.Restrict],
-                    _ => (DeleteBehavior[])[DeleteBehavior.Cascade, DeleteBehavior.Cascade, DeleteBehavior.SetNull, DeleteBehavior.Restrict, DeleteBehavior.NoAction],
+                    _ => (DeleteBehavior[])
+                        [
+                            DeleteBehavior.Cascade,
+                            DeleteBehavior.Cascade,
+                            DeleteBehavior.SetNull,
+                            DeleteBehavior.Restrict,
+                            DeleteBehavior.NoAction,
+                        ],
                 }
             );
             DrawnColumn[] key = parent.AlternateKey is { } alternate && !random.OneIn(3) ? alternate : parent.Key;
@@ -235,14 +265,17 @@ internal sealed class DrawnColumn(DrawnTable table, string name, ColumnKind kind
     public int Spread { get; set; }
 
     public bool Fits(object value) =>
-        !HasLimit || (value is string text ? text.EnumerateRunes().Count() <= Limit : Math.Abs((decimal)value) < 999.995m);
+        !HasLimit
+        || (value is string text ? text.EnumerateRunes().Count() <= Limit : Math.Abs((decimal)value) < 999.995m);
 
     public object? Draw(Random random) =>
         !isRequired && random.OneIn(5) ? null : random.Pick(kind.Values.Where(Fits).Take(Spread));
 
-    public Expression AsDeclared(Expression row) => Expression.Call(typeof(EF), nameof(EF.Property), [Declared], row, Expression.Constant(name));
+    public Expression AsDeclared(Expression row) =>
+        Expression.Call(typeof(EF), nameof(EF.Property), [Declared], row, Expression.Constant(name));
 
-    public Expression Of(Expression row) => Declared == kind.Type ? AsDeclared(row) : Expression.Convert(AsDeclared(row), kind.Type);
+    public Expression Of(Expression row) =>
+        Declared == kind.Type ? AsDeclared(row) : Expression.Convert(AsDeclared(row), kind.Type);
 
     public override string ToString() => name;
 }
@@ -250,4 +283,12 @@ internal sealed class DrawnColumn(DrawnTable table, string name, ColumnKind kind
 internal sealed record DrawnIndex(DrawnColumn[] Columns, bool IsUnique, string? Filter);
 
 /// <summary>A foreign key, with the names of its navigations to the parent and to the children.</summary>
-internal sealed record DrawnReference(DrawnTable Child, DrawnColumn[] Columns, DrawnTable Parent, DrawnColumn[] Key, DeleteBehavior OnDelete, string Up, string Down);
+internal sealed record DrawnReference(
+    DrawnTable Child,
+    DrawnColumn[] Columns,
+    DrawnTable Parent,
+    DrawnColumn[] Key,
+    DeleteBehavior OnDelete,
+    string Up,
+    string Down
+);

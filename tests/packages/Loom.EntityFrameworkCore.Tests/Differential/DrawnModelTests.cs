@@ -32,7 +32,7 @@ internal sealed class DrawnModelTests
     public void StopPostgres()
     {
         server?.Dispose();
-        TestContext.Progress.WriteLine(string.Join('\n', tally.Select(one => $"{one.Value,7} {one.Key}")));
+        TestContext.Progress.WriteLine(string.Join('\n', tally.Select(one => $"{one.Value, 7} {one.Key}")));
     }
 
     [TestCaseSource(nameof(Seeds))]
@@ -64,7 +64,11 @@ internal sealed class DrawnModelTests
             bool inTransaction = round % 2 == 0;
             if (inTransaction)
             {
-                IsolationLevel level = random.Pick([IsolationLevel.ReadCommitted, IsolationLevel.RepeatableRead, IsolationLevel.Serializable]);
+                IsolationLevel level = random.Pick([
+                    IsolationLevel.ReadCommitted,
+                    IsolationLevel.RepeatableRead,
+                    IsolationLevel.Serializable,
+                ]);
                 await ControlAsync($"begin {level}", db => db.BeginTransactionAsync(level));
             }
 
@@ -72,7 +76,11 @@ internal sealed class DrawnModelTests
             await QueryAsync();
             if (inTransaction)
             {
-                await (random.OneIn(4) ? ControlAsync("roll back", db => db.RollbackTransactionAsync()) : ControlAsync("commit", db => db.CommitTransactionAsync()));
+                await (
+                    random.OneIn(4)
+                        ? ControlAsync("roll back", db => db.RollbackTransactionAsync())
+                        : ControlAsync("commit", db => db.CommitTransactionAsync())
+                );
             }
         }
 
@@ -96,7 +104,9 @@ internal sealed class DrawnModelTests
                     await (
                         random.OneIn(3)
                             ? ControlAsync($"release {name}", db => db.CurrentTransaction!.ReleaseSavepointAsync(name))
-                            : ControlAsync($"roll back to {name}", db => db.CurrentTransaction!.RollbackToSavepointAsync(name))
+                            : ControlAsync($"roll back to {name}", db =>
+                                db.CurrentTransaction!.RollbackToSavepointAsync(name)
+                            )
                     );
                 }
             }
@@ -120,17 +130,11 @@ internal sealed class DrawnModelTests
 
         async Task ControlAsync(string what, Func<DatabaseFacade, Task> act)
         {
-            await all.RunAsync(
-                new(
-                    "transaction",
-                    what,
-                    async db =>
-                    {
-                        await act(db.Database);
-                        return "done";
-                    }
-                )
-            );
+            await all.RunAsync(new("transaction", what, async db =>
+                {
+                    await act(db.Database);
+                    return "done";
+                }));
             await CompareTablesAsync();
         }
     }

@@ -15,7 +15,12 @@ internal sealed class DrawnWrites(DrawnModel model, Random random)
             _ when table.Present.Count < 8 => Insert(table, NewRow(table)),
             0 => Unfit(table),
             1 or 2 => Save([Delete(table)]),
-            < 6 => Save([.. Enumerable.Range(0, random.Next(1, 5)).Select(_ => Change(random.Pick(model.Tables))).DistinctBy(Identity)]),
+            < 6 => Save([
+                .. Enumerable
+                    .Range(0, random.Next(1, 5))
+                    .Select(_ => Change(random.Pick(model.Tables)))
+                    .DistinctBy(Identity),
+            ]),
             6 => BulkDelete(table),
             _ => BulkUpdate(table),
         };
@@ -34,7 +39,8 @@ internal sealed class DrawnWrites(DrawnModel model, Random random)
     private static string Identity(RowWrite write) =>
         write.Table + Shown.Value(write.Table.Key.Select(column => (write.Old ?? write.Next)![column.Name]));
 
-    private static bool IsInKey(DrawnColumn column) => column.Table.Key.Contains(column) || column.Table.AlternateKey?.Contains(column) == true;
+    private static bool IsInKey(DrawnColumn column) =>
+        column.Table.Key.Contains(column) || column.Table.AlternateKey?.Contains(column) == true;
 
     private static Step Save(RowWrite[] writes) =>
         new(
@@ -47,7 +53,9 @@ internal sealed class DrawnWrites(DrawnModel model, Random random)
                     Array.ForEach(writes, write => Track(db.Set<Row>(write.Table.Name), write));
                     return Shown.Value(await db.SaveChangesAsync());
                 }
-                catch (InvalidOperationException error) when (error.Source!.StartsWith("Microsoft.", StringComparison.Ordinal) && Shown.Error(error) is null)
+                catch (InvalidOperationException error)
+                    when (error.Source!.StartsWith("Microsoft.", StringComparison.Ordinal) && Shown.Error(error) is null
+                    )
                 {
                     // Such as two tracked rows with one alternate key, or rows that refer to each other.
                     return "error of EF Core";
@@ -95,7 +103,8 @@ internal sealed class DrawnWrites(DrawnModel model, Random random)
         }
     }
 
-    private RowWrite Delete(DrawnTable table) => new(table, random.OneIn(12) ? NewRow(table) : random.Pick(table.Present), null);
+    private RowWrite Delete(DrawnTable table) =>
+        new(table, random.OneIn(12) ? NewRow(table) : random.Pick(table.Present), null);
 
     private RowWrite Change(DrawnTable table)
     {
@@ -112,7 +121,12 @@ internal sealed class DrawnWrites(DrawnModel model, Random random)
 
         Row old = random.Pick(table.Present);
         Row next = old.Copy();
-        foreach (DrawnColumn column in random.Pick(table.Paths).Append(random.Pick(table.Columns)).Where(one => !IsInKey(one)))
+        foreach (
+            DrawnColumn column in random
+                .Pick(table.Paths)
+                .Append(random.Pick(table.Columns))
+                .Where(one => !IsInKey(one))
+        )
         {
             next[column.Name] = fresh[column.Name];
         }
@@ -125,8 +139,12 @@ internal sealed class DrawnWrites(DrawnModel model, Random random)
     {
         (DrawnColumn Column, object? Value)[] flaws =
         [
-            .. table.Columns.Where(one => one.IsRequired && one.Name[0] == 'C' && one.Declared == one.Kind.Type).Select(one => (one, (object?)null)),
-            .. table.Columns.SelectMany(one => one.Kind.Values.Where(value => !one.Fits(value)).Take(2).Select(value => (one, (object?)value))),
+            .. table
+                .Columns.Where(one => one.IsRequired && one.Name[0] == 'C' && one.Declared == one.Kind.Type)
+                .Select(one => (one, (object?)null)),
+            .. table.Columns.SelectMany(one =>
+                one.Kind.Values.Where(value => !one.Fits(value)).Take(2).Select(value => (one, (object?)value))
+            ),
         ];
         Row? old = random.OneIn(2) ? random.Pick(table.Present) : null;
         Row next = old?.Copy() ?? NewRow(table);
@@ -144,21 +162,29 @@ internal sealed class DrawnWrites(DrawnModel model, Random random)
         Expression<Func<Row, bool>> filter = filters.Draw(table);
         SortKey[] order = filters.Order(table);
         int take = filters.Count(1, 4);
-        return isPage ? () => table.Rows.Where(a => filter.On(a)).Sorted(order).Take(take) : () => table.Rows.Where(a => filter.On(a));
+        return isPage
+            ? () => table.Rows.Where(a => filter.On(a)).Sorted(order).Take(take)
+            : () => table.Rows.Where(a => filter.On(a));
     }
 
     private Step BulkDelete(DrawnTable table)
     {
         Filters filters = new(model, random, random);
         Expression<Func<IQueryable<Row>>> targets = Targets(table, filters, isPage: random.OneIn(2));
-        return new("ExecuteDelete", $"parameters {Shown.Value(filters.Parameters)}", async db => Shown.Value(await db.Query(targets).ExecuteDeleteAsync()));
+        return new("ExecuteDelete", $"parameters {Shown.Value(filters.Parameters)}", async db =>
+            Shown.Value(await db.Query(targets).ExecuteDeleteAsync())
+        );
     }
 
     private Step BulkUpdate(DrawnTable table)
     {
         // Loom refuses to change a primary key.
         DrawnColumn column = random.Pick(table.Columns.Except(table.Key));
-        return (Step)typeof(DrawnWrites).GetMethod(nameof(Set), BindingFlags.NonPublic | BindingFlags.Instance)!.MakeGenericMethod(column.Declared).Invoke(this, [column])!;
+        return (Step)
+            typeof(DrawnWrites)
+                .GetMethod(nameof(Set), BindingFlags.NonPublic | BindingFlags.Instance)!
+                .MakeGenericMethod(column.Declared)
+                .Invoke(this, [column])!;
     }
 
     private Step Set<T>(DrawnColumn column)
@@ -169,16 +195,19 @@ internal sealed class DrawnWrites(DrawnModel model, Random random)
         Expression<Func<Row, T>> property = Template.Lambda<T>(column.AsDeclared);
 
         // PostgreSQL checks a unique index after each row, so a shift of its values fails or not by the order of the rows.
-        bool shifts = column == table.Number && !table.Indexes.Exists(one => one.IsUnique && (one.Filter is not null || one.Columns.Contains(column)));
+        bool shifts =
+            column == table.Number
+            && !table.Indexes.Exists(one => one.IsUnique && (one.Filter is not null || one.Columns.Contains(column)));
         Expression<Func<Row, T>> value = Template.Lambda<T>(row =>
             shifts
                 ? Expression.Convert(Expression.Add(column.Of(row), Expression.Constant(1, typeof(int?))), typeof(T))
-                : filters.Parameter(column.Declared == column.Kind.Type && random.OneIn(6) ? null : NewRow(table)[column.Name], typeof(T))
+                : filters.Parameter(
+                    column.Declared == column.Kind.Type && random.OneIn(6) ? null : NewRow(table)[column.Name],
+                    typeof(T)
+                )
         );
-        return new(
-            "ExecuteUpdate",
-            $"parameters {Shown.Value(filters.Parameters)}",
-            async db => Shown.Value(await db.Query(targets).ExecuteUpdateAsync(setters => setters.SetProperty(property, value)))
+        return new("ExecuteUpdate", $"parameters {Shown.Value(filters.Parameters)}", async db =>
+            Shown.Value(await db.Query(targets).ExecuteUpdateAsync(setters => setters.SetProperty(property, value)))
         );
     }
 

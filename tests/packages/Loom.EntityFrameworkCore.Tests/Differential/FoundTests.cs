@@ -40,13 +40,19 @@ internal sealed class FoundTests
         db.Add(new Account(3, 30, 3, null));
         await db.SaveChangesAsync();
 
-        Task update = db.All.ExecuteUpdateAsync(set => set.SetProperty(one => one.ParentId, 9).SetProperty(one => one.Code, one => one.Id == 1 ? 1 : 7));
+        Task update = db.All.ExecuteUpdateAsync(set =>
+            set.SetProperty(one => one.ParentId, 9).SetProperty(one => one.Code, one => one.Id == 1 ? 1 : 7)
+        );
 
         Assert.That(await StateOfAsync(update), Is.EqualTo(LoomSqlStates.UniqueViolation));
     }
 
     [Test]
-    public async Task An_insert_waits_for_the_transaction_that_deletes_its_duplicate([Values] bool sharesKey, [Values] bool inTransaction, [Values] bool deleteCommits)
+    public async Task An_insert_waits_for_the_transaction_that_deletes_its_duplicate(
+        [Values] bool sharesKey,
+        [Values] bool inTransaction,
+        [Values] bool deleteCommits
+    )
     {
         await other.Database.BeginTransactionAsync();
         await other.All.Where(one => one.Id == 1).ExecuteDeleteAsync();

@@ -47,7 +47,8 @@ internal sealed record Move(int Number, int Caller, Verb Verb, Account Values)
 
     public bool Ends => Verb is Verb.Commit or Verb.RollBack;
 
-    public bool Finds(Account row) => Verb is Verb.ReadRich or Verb.AddToRich ? row.Balance >= Rich : row.Id == Values.Id;
+    public bool Finds(Account row) =>
+        Verb is Verb.ReadRich or Verb.AddToRich ? row.Balance >= Rich : row.Id == Values.Id;
 
     /// <summary>Returns what a write makes of a row that it has found.</summary>
     public Account? Change(Account row) =>
@@ -62,7 +63,9 @@ internal sealed record Move(int Number, int Caller, Verb Verb, Account Values)
     public async Task<string> RunAsync(Accounts db)
     {
         // The range of ids makes PostgreSQL lock the rows in the order of their keys, as Loom does.
-        IQueryable<Account> rows = Verb is Verb.ReadRich or Verb.AddToRich ? db.All.Where(one => one.Id > 0 && one.Balance >= Rich) : db.All.Where(one => one.Id == Values.Id);
+        IQueryable<Account> rows = Verb is Verb.ReadRich or Verb.AddToRich
+            ? db.All.Where(one => one.Id > 0 && one.Balance >= Rich)
+            : db.All.Where(one => one.Id == Values.Id);
         if (Ends)
         {
             await (Verb == Verb.Commit ? db.Database.CommitTransactionAsync() : db.Database.RollbackTransactionAsync());
@@ -82,8 +85,12 @@ internal sealed record Move(int Number, int Caller, Verb Verb, Account Values)
                     Verb.Insert => db.Add(Values with { }).Context.SaveChangesAsync(),
                     Verb.Delete => rows.ExecuteDeleteAsync(),
                     Verb.SetCode => rows.ExecuteUpdateAsync(set => set.SetProperty(one => one.Code, Values.Code)),
-                    Verb.SetParent => rows.ExecuteUpdateAsync(set => set.SetProperty(one => one.ParentId, Values.ParentId)),
-                    _ => rows.ExecuteUpdateAsync(set => set.SetProperty(one => one.Balance, one => one.Balance + Values.Balance)),
+                    Verb.SetParent => rows.ExecuteUpdateAsync(set =>
+                        set.SetProperty(one => one.ParentId, Values.ParentId)
+                    ),
+                    _ => rows.ExecuteUpdateAsync(set =>
+                        set.SetProperty(one => one.Balance, one => one.Balance + Values.Balance)
+                    ),
                 }
             )
         );
@@ -98,7 +105,13 @@ internal sealed record Move(int Number, int Caller, Verb Verb, Account Values)
 /// <param name="Rows">The rows at the start.</param>
 /// <param name="Moves">The statements.</param>
 /// <param name="HasParents">Whether rows refer to others.</param>
-internal sealed record Interleaving(IsolationLevel Level, bool[] InTransaction, Account[] Rows, Move[] Moves, bool HasParents)
+internal sealed record Interleaving(
+    IsolationLevel Level,
+    bool[] InTransaction,
+    Account[] Rows,
+    Move[] Moves,
+    bool HasParents
+)
 {
     public const int MaxCallers = 3;
 
@@ -115,7 +128,10 @@ internal sealed record Interleaving(IsolationLevel Level, bool[] InTransaction, 
             _ => [Verb.ReadRich, Verb.Add, Verb.Insert, Verb.Insert, Verb.Delete, Verb.Delete, Verb.SetParent],
         };
         bool hasParents = verbs.Contains(Verb.SetParent);
-        bool[] inTransaction = [.. Enumerable.Range(0, random.Next(2, MaxCallers + 1)).Select(i => i == 0 || !random.OneIn(3))];
+        bool[] inTransaction =
+        [
+            .. Enumerable.Range(0, random.Next(2, MaxCallers + 1)).Select(i => i == 0 || !random.OneIn(3)),
+        ];
         List<Queue<Verb>> scripts = [.. inTransaction.Select(Script)];
         List<Move> moves = [];
         while (scripts.Exists(one => one.Count > 0))
@@ -130,7 +146,13 @@ internal sealed record Interleaving(IsolationLevel Level, bool[] InTransaction, 
             moves.Add(new(moves.Count, caller, verb, new(id, random.Pick([-7, -3, 6, 11]), code, parent)));
         }
 
-        return new(level, inTransaction, [new(1, 10, 1, null), new(2, 15, 2, null), new(3, 5, null, hasParents ? 1 : null)], [.. moves], hasParents);
+        return new(
+            level,
+            inTransaction,
+            [new(1, 10, 1, null), new(2, 15, 2, null), new(3, 5, null, hasParents ? 1 : null)],
+            [.. moves],
+            hasParents
+        );
 
         Queue<Verb> Script(bool isTransaction) =>
             new([

@@ -22,7 +22,14 @@ internal sealed class PostgresServer : IDisposable
     {
         string[] all = ["fsync=off", "jit=off", "autovacuum=off", "unix_socket_directories=", .. settings];
         Run("initdb", "--username=postgres", "--auth=trust", "--no-sync", "--locale=C", "--encoding=UTF8");
-        Run("pg_ctl", "start", "--wait", $"--log={directory}/log", "-o", $"-p {port} -h 127.0.0.1 -c {string.Join(" -c ", all)}");
+        Run(
+            "pg_ctl",
+            "start",
+            "--wait",
+            $"--log={directory}/log",
+            "-o",
+            $"-p {port} -h 127.0.0.1 -c {string.Join(" -c ", all)}"
+        );
     }
 
     public void Dispose()
@@ -43,7 +50,11 @@ internal sealed class PostgresServer : IDisposable
     {
         string? found = (Environment.GetEnvironmentVariable("PATH") ?? "")
             .Split(Path.PathSeparator)
-            .Concat(Directory.Exists(DebianFolder) ? Directory.GetDirectories(DebianFolder).Select(version => version + "/bin") : [])
+            .Concat(
+                Directory.Exists(DebianFolder)
+                    ? Directory.GetDirectories(DebianFolder).Select(version => version + "/bin")
+                    : []
+            )
             .FirstOrDefault(folder => File.Exists(Path.Combine(folder, "initdb")));
         if (found is null)
         {
@@ -56,7 +67,9 @@ internal sealed class PostgresServer : IDisposable
     /// <summary>PostgreSQL refuses to run as root.</summary>
     private void Run(string program, params string[] arguments)
     {
-        string[] asUser = Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"] : [];
+        string[] asUser = Environment.IsPrivilegedProcess
+            ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"]
+            : [];
         string[] line = [.. asUser, Path.Combine(programs, program), $"--pgdata={directory}", .. arguments];
         using Process process = Process.Start(
             new ProcessStartInfo(line[0], line[1..]) { WorkingDirectory = "/tmp", RedirectStandardOutput = true }

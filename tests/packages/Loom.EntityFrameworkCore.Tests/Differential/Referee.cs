@@ -1,5 +1,8 @@
 using System.Data;
-using Rows = System.Collections.Immutable.ImmutableSortedDictionary<int, Loom.EntityFrameworkCore.Tests.Differential.Account>;
+using Rows = System.Collections.Immutable.ImmutableSortedDictionary<
+    int,
+    Loom.EntityFrameworkCore.Tests.Differential.Account
+>;
 
 namespace Loom.EntityFrameworkCore.Tests.Differential;
 
@@ -27,9 +30,19 @@ internal sealed class Referee
     public static string? Judge(Interleaving play, History history)
     {
         Referee referee = new(play);
-        return history.Events.Select(one => referee.Follow(one) is { } fault ? $"{one}: {fault}" : null).FirstOrDefault(fault => fault is not null)
-            ?? (Show(referee.committed.Values) != history.Rows ? $"the rows should be {Show(referee.committed.Values)}" : null)
-            ?? (referee.MustBeSerial && !referee.HasSerialOrder(referee.first, referee.commits) ? "no serial order has these outcomes" : null);
+        return history
+            .Events.Select(one => referee.Follow(one) is { } fault ? $"{one}: {fault}" : null)
+            .FirstOrDefault(fault => fault is not null)
+            ?? (
+                Show(referee.committed.Values) != history.Rows
+                    ? $"the rows should be {Show(referee.committed.Values)}"
+                    : null
+            )
+            ?? (
+                referee.MustBeSerial && !referee.HasSerialOrder(referee.first, referee.commits)
+                    ? "no serial order has these outcomes"
+                    : null
+            );
     }
 
     /// <summary>A statement without a transaction runs at ReadCommitted, and PostgreSQL ignores it in its checks.</summary>
@@ -39,7 +52,10 @@ internal sealed class Referee
 
     private static Rows WithoutChildren(Rows rows, IEnumerable<int> deleted)
     {
-        int[] children = [.. rows.Values.Where(row => row.ParentId is { } parent && deleted.Contains(parent)).Select(row => row.Id)];
+        int[] children =
+        [
+            .. rows.Values.Where(row => row.ParentId is { } parent && deleted.Contains(parent)).Select(row => row.Id),
+        ];
         return children.Length == 0 ? rows : WithoutChildren(rows.RemoveRange(children), children);
     }
 
@@ -50,14 +66,21 @@ internal sealed class Referee
         return move.Verb switch
         {
             Verb.Read or Verb.ReadRich => (rows, Show(found)),
-            Verb.Insert => rows.ContainsKey(move.Values.Id) ? (rows, "a duplicate") : (rows.Add(move.Values.Id, move.Values with { }), "1"),
+            Verb.Insert => rows.ContainsKey(move.Values.Id)
+                ? (rows, "a duplicate")
+                : (rows.Add(move.Values.Id, move.Values with { }), "1"),
             Verb.Delete => (WithoutChildren(rows.RemoveRange(ids), ids), Shown.Value(ids.Length)),
-            _ => (rows.RemoveRange(ids).AddRange(found.Select(row => KeyValuePair.Create(row.Id, move.Change(row)!))), Shown.Value(ids.Length)),
+            _ => (
+                rows.RemoveRange(ids).AddRange(found.Select(row => KeyValuePair.Create(row.Id, move.Change(row)!))),
+                Shown.Value(ids.Length)
+            ),
         };
     }
 
     private static Rows With(Rows rows, Dictionary<int, Account?> writes) =>
-        writes.Aggregate(rows, (all, write) => write.Value is null ? all.Remove(write.Key) : all.Remove(write.Key).Add(write.Key, write.Value));
+        writes.Aggregate(rows, (all, write) =>
+            write.Value is null ? all.Remove(write.Key) : all.Remove(write.Key).Add(write.Key, write.Value)
+        );
 
     private string? Follow(Event next)
     {
@@ -71,7 +94,9 @@ internal sealed class Referee
 
         if (!open.TryGetValue(move.Caller, out Work? work))
         {
-            open[move.Caller] = work = new(inTransaction && play.Level != IsolationLevel.ReadCommitted ? committed : null);
+            open[move.Caller] = work = new(
+                inTransaction && play.Level != IsolationLevel.ReadCommitted ? committed : null
+            );
         }
 
         Rows view = With(work.Snapshot ?? committed, work.Writes);
@@ -90,7 +115,11 @@ internal sealed class Referee
                 return $"it should give {outcome}";
             }
 
-            foreach (int id in view.Keys.Union(after.Keys).Where(id => !ReferenceEquals(view.GetValueOrDefault(id), after.GetValueOrDefault(id))))
+            foreach (
+                int id in view
+                    .Keys.Union(after.Keys)
+                    .Where(id => !ReferenceEquals(view.GetValueOrDefault(id), after.GetValueOrDefault(id)))
+            )
             {
                 work.Bases.TryAdd(id, view.GetValueOrDefault(id));
                 work.Writes[id] = after.GetValueOrDefault(id);
@@ -108,22 +137,37 @@ internal sealed class Referee
         commits.Add(work.Events);
 
         // A row that it has inserted and deleted again has left no trace.
-        Dictionary<int, Account?> writes = work.Writes.Where(one => one.Value is not null || work.Bases[one.Key] is not null).ToDictionary();
-        if (writes.Keys.Any(id => work.Bases[id] is { } basis ? !ReferenceEquals(basis, committed.GetValueOrDefault(id)) : committed.ContainsKey(id)))
+        Dictionary<int, Account?> writes = work
+            .Writes.Where(one => one.Value is not null || work.Bases[one.Key] is not null)
+            .ToDictionary();
+        if (
+            writes.Keys.Any(id =>
+                work.Bases[id] is { } basis
+                    ? !ReferenceEquals(basis, committed.GetValueOrDefault(id))
+                    : committed.ContainsKey(id)
+            )
+        )
         {
             return "it overwrites a row that it has not seen";
         }
 
-        committed = WithoutChildren(With(committed, writes), [.. writes.Where(one => one.Value is null).Select(one => one.Key)]);
-        return committed.Values.Any(row => row.ParentId is { } parent && !committed.ContainsKey(parent)) ? "it leaves an orphan"
-            : committed.Values.Select(row => row.Code).OfType<int>().CountBy(code => code).Any(one => one.Value > 1) ? "it leaves a duplicate"
+        committed = WithoutChildren(
+            With(committed, writes),
+            [.. writes.Where(one => one.Value is null).Select(one => one.Key)]
+        );
+        return committed.Values.Any(row => row.ParentId is { } parent && !committed.ContainsKey(parent))
+                ? "it leaves an orphan"
+            : committed.Values.Select(row => row.Code).OfType<int>().CountBy(code => code).Any(one => one.Value > 1)
+                ? "it leaves a duplicate"
             : null;
     }
 
     private bool HasSerialOrder(Rows rows, List<List<Event>> rest) =>
         rest.Count == 0
             ? Show(rows.Values) == Show(committed.Values)
-            : rest.Exists(next => RunAlone(rows, next) is { } after && HasSerialOrder(after, rest.FindAll(other => other != next)));
+            : rest.Exists(next =>
+                RunAlone(rows, next) is { } after && HasSerialOrder(after, rest.FindAll(other => other != next))
+            );
 
     private static Rows? RunAlone(Rows rows, List<Event> events)
     {

@@ -25,7 +25,9 @@ internal static class Shown
             double number => number.ToString("G14", CultureInfo.InvariantCulture),
             DateTime time => time.ToString("O", CultureInfo.InvariantCulture),
             IConvertible or IFormattable => Convert.ToString(value, CultureInfo.InvariantCulture)!,
-            Row row => Columns(row) + Related("^", [row.Parent, row.Owner]) + Related("v", [.. row.Children, .. row.Owned]),
+            Row row => Columns(row)
+                + Related("^", [row.Parent, row.Owner])
+                + Related("v", [.. row.Children, .. row.Owned]),
             IEnumerable list => $"[{string.Join(", ", list.Cast<object?>().Select(Value))}]",
             _ => $"({string.Join(", ", value.GetType().GetProperties().Select(one => Value(one.GetValue(value))))})",
         };
@@ -40,7 +42,8 @@ internal static class Shown
             _ => Error(error.InnerException),
         };
 
-    private static string Columns(Row row) => $"{{{string.Join(" ", row.Values.Select(one => $"{one.Key}={Value(one.Value)}"))}}}";
+    private static string Columns(Row row) =>
+        $"{{{string.Join(" ", row.Values.Select(one => $"{one.Key}={Value(one.Value)}"))}}}";
 
     private static string Related(string mark, Row?[] rows) =>
         string.Concat(rows.OfType<Row>().Select(row => $" {mark}{Columns(row)}").Order(StringComparer.Ordinal));

@@ -12,7 +12,8 @@ internal abstract class Stage(DbContextOptions options) : IAsyncDisposable
 {
     private readonly Dictionary<Move, Task<string>> running = [];
 
-    protected Accounts[] Callers { get; } = [.. Enumerable.Range(0, Interleaving.MaxCallers).Select(_ => new Accounts(options))];
+    protected Accounts[] Callers { get; } =
+    [.. Enumerable.Range(0, Interleaving.MaxCallers).Select(_ => new Accounts(options))];
 
     protected Accounts Observer { get; } = new(options);
 
@@ -35,7 +36,11 @@ internal abstract class Stage(DbContextOptions options) : IAsyncDisposable
         List<Event> events = [];
         while (rest.Count > 0)
         {
-            Move[] ready = [.. rest.DistinctBy(one => one.Caller).Where(one => running.Keys.All(other => other.Caller != one.Caller))];
+            Move[] ready =
+            [
+                .. rest.DistinctBy(one => one.Caller)
+                    .Where(one => running.Keys.All(other => other.Caller != one.Caller)),
+            ];
             Move next = Array.Find(ready, MayStart) ?? ready[0];
             rest.Remove(next);
             running[next] = RunAsync(next);
@@ -53,8 +58,14 @@ internal abstract class Stage(DbContextOptions options) : IAsyncDisposable
                 running.Remove(move);
             }
 
-            events.AddRange(ended.OrderBy(one => (one.Move != next, !one.IsError, play.InTransaction[one.Move.Caller], one.Move.Number)));
-            rest.RemoveAll(move => play.InTransaction[move.Caller] && ended.Exists(one => one.IsError && one.Move.Caller == move.Caller));
+            events.AddRange(
+                ended.OrderBy(one =>
+                    (one.Move != next, !one.IsError, play.InTransaction[one.Move.Caller], one.Move.Number)
+                )
+            );
+            rest.RemoveAll(move =>
+                play.InTransaction[move.Caller] && ended.Exists(one => one.IsError && one.Move.Caller == move.Caller)
+            );
         }
 
         return new(events, string.Join(' ', await Observer.All.AsNoTracking().OrderBy(one => one.Id).ToListAsync()));
@@ -106,15 +117,19 @@ internal abstract class Stage(DbContextOptions options) : IAsyncDisposable
     }
 }
 
-internal sealed class LoomStage(LoomStore store) : Stage(new DbContextOptionsBuilder().UseLoom(store, loom => loom.CommandTimeout(0)).Options)
+internal sealed class LoomStage(LoomStore store)
+    : Stage(new DbContextOptionsBuilder().UseLoom(store, loom => loom.CommandTimeout(0)).Options)
 {
     /// <summary>Returns whether so many transactions wait for a lock, and none is in a deadlock.</summary>
     public static bool HasWaiters(LoomStore store, int count)
     {
         LoomDatabase database = LoomDatabase.Of(store, LoomDatabase.DefaultName);
-        List<LockEntry> entries = LockEntry.Read([LockEntry.AllOf(database)], query => store.Range(query));
+        List<RowLockEntry> entries = RowLockEntry.Read([RowLockEntry.AllOf(database)], query => store.Range(query));
         LockTable locks = new(entries);
-        string[] waiters = [.. entries.Where(entry => locks.Before(entry).Any()).Select(entry => entry.Owner).Distinct()];
+        string[] waiters =
+        [
+            .. entries.Where(entry => locks.Before(entry).Any()).Select(entry => entry.Owner).Distinct(),
+        ];
         return waiters.Length == count && !waiters.Any(locks.ClosesCycle);
     }
 
@@ -125,7 +140,8 @@ internal sealed class LoomStage(LoomStore store) : Stage(new DbContextOptionsBui
 /// PostgreSQL gives up the transaction of a deadlock whose timer fires first. So that a seed always has the same outcome,
 /// that timer is off, and this class cancels the one that came last, as Loom does.
 /// </summary>
-internal sealed class PostgresStage(PostgresServer server) : Stage(new DbContextOptionsBuilder().UseNpgsql(server.ConnectionString).Options)
+internal sealed class PostgresStage(PostgresServer server)
+    : Stage(new DbContextOptionsBuilder().UseNpgsql(server.ConnectionString).Options)
 {
     public static readonly string[] Settings = ["deadlock_timeout=1h", "enable_seqscan=off", "enable_bitmapscan=off"];
 
@@ -144,10 +160,14 @@ internal sealed class PostgresStage(PostgresServer server) : Stage(new DbContext
 
     /// <summary>Two waiters for one holder would race when it ends. So while some wait, only their holders write.</summary>
     protected override bool MayStart(Move move) =>
-        blockers.Count == 0 || move.Reads || move.Ends || blockers.Values.Any(holders => holders.Contains(processes[move.Caller]));
+        blockers.Count == 0
+        || move.Reads
+        || move.Ends
+        || blockers.Values.Any(holders => holders.Contains(processes[move.Caller]));
 
     protected override string? OutcomeOf(Exception error) =>
-        base.OutcomeOf(error)?.Replace(LoomSqlStates.QueryCanceled, LoomSqlStates.DeadlockDetected, StringComparison.Ordinal);
+        base.OutcomeOf(error)
+            ?.Replace(LoomSqlStates.QueryCanceled, LoomSqlStates.DeadlockDetected, StringComparison.Ordinal);
 
     protected override async Task<bool> AllWaitAsync(int[] callers)
     {
@@ -159,7 +179,8 @@ internal sealed class PostgresStage(PostgresServer server) : Stage(new DbContext
 
         List<int> latestFirst = [];
         await using DbCommand look = Observer.Database.GetDbConnection().CreateCommand();
-        look.CommandText = "SELECT pid, pg_blocking_pids(pid) FROM pg_locks WHERE NOT granted AND waitstart IS NOT NULL ORDER BY waitstart DESC";
+        look.CommandText =
+            "SELECT pid, pg_blocking_pids(pid) FROM pg_locks WHERE NOT granted AND waitstart IS NOT NULL ORDER BY waitstart DESC";
         await using (DbDataReader reader = await look.ExecuteReaderAsync())
         {
             while (await reader.ReadAsync())

@@ -12,12 +12,15 @@ internal static class Template
     public static T On<T>(this Expression<Func<Row, T>> function, Row? row) => throw new NotSupportedException();
 
     /// <summary>Stands for OrderBy and ThenBy.</summary>
-    public static IQueryable<Row> Sorted(this IQueryable<Row> rows, SortKey[] keys) => throw new NotSupportedException();
+    public static IQueryable<Row> Sorted(this IQueryable<Row> rows, SortKey[] keys) =>
+        throw new NotSupportedException();
 
     /// <summary>Stands for OrderBy and ThenBy on a navigation.</summary>
-    public static IEnumerable<Row> Sorted(this IEnumerable<Row> rows, SortKey[] keys) => throw new NotSupportedException();
+    public static IEnumerable<Row> Sorted(this IEnumerable<Row> rows, SortKey[] keys) =>
+        throw new NotSupportedException();
 
-    public static Expression<T> Fill<T>(this DbContext db, Expression<T> template) => (Expression<T>)new Filler(db).Visit(template);
+    public static Expression<T> Fill<T>(this DbContext db, Expression<T> template) =>
+        (Expression<T>)new Filler(db).Visit(template);
 
     public static IQueryable<T> Query<T>(this DbContext db, Expression<Func<IQueryable<T>>> template) =>
         db.Set<Row>("T0").AsQueryable().Provider.CreateQuery<T>(db.Fill(template).Body);
@@ -45,7 +48,9 @@ internal static class Template
             if (node.Method.Name == nameof(On))
             {
                 LambdaExpression function = (LambdaExpression)ValueOf(node.Arguments[0]);
-                return Visit(ReplacingExpressionVisitor.Replace(function.Parameters[0], node.Arguments[1], function.Body));
+                return Visit(
+                    ReplacingExpressionVisitor.Replace(function.Parameters[0], node.Arguments[1], function.Body)
+                );
             }
 
             Expression rows = Visit(node.Arguments[0]);
@@ -54,7 +59,13 @@ internal static class Template
             {
                 ParameterExpression row = Expression.Parameter(typeof(Row), "s");
                 string name = (i == 0 ? "OrderBy" : "ThenBy") + (key.IsDescending ? "Descending" : "");
-                rows = Expression.Call(methods, name, [typeof(Row), key.Column.Kind.Type], rows, Expression.Lambda(key.Column.Of(row), row));
+                rows = Expression.Call(
+                    methods,
+                    name,
+                    [typeof(Row), key.Column.Kind.Type],
+                    rows,
+                    Expression.Lambda(key.Column.Of(row), row)
+                );
             }
 
             return rows;
