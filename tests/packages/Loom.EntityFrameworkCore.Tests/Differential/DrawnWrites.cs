@@ -157,7 +157,7 @@ internal sealed class DrawnWrites(DrawnModel model, Random random)
         return Save([new(table, old, next)]);
     }
 
-    private Expression<Func<IQueryable<Row>>> Targets(DrawnTable table, Filters filters, bool isPage)
+    private static Expression<Func<IQueryable<Row>>> Targets(DrawnTable table, Filters filters, bool isPage)
     {
         Expression<Func<Row, bool>> filter = filters.Draw(table);
         SortKey[] order = filters.Order(table);

@@ -91,7 +91,8 @@ internal abstract class Stage(DbContextOptions options) : IAsyncDisposable
     private async Task SettleAsync()
     {
         // Most statements do not wait, and end sooner than a look at the locks.
-        await Task.WhenAny(Task.WhenAll(running.Values), Task.Delay(5));
+        Task all = Task.WhenAll(running.Values);
+        await all.WaitAsync(TimeSpan.FromMilliseconds(5)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Wait.UntilAsync(async () =>
         {
             int[] before = Unfinished();
