@@ -34,6 +34,9 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
     /// <summary>The rows that this statement has written, and no earlier one.</summary>
     public List<(Table Table, ReadOnlyMemory<byte> Id)> Written { get; } = [];
 
+    /// <summary>The stored row because of which the statement has failed: a duplicate or a child. Otherwise null.</summary>
+    public TableRow? Obstacle { get; private set; }
+
     private RowView Unlogged => new(stored, Changes);
 
     /// <summary>Returns the tables for a statement that searches for its rows.</summary>
@@ -47,8 +50,9 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
     /// <param name="hasNewId">Whether a counter has given a part of its key, so that no other writer wants that key.</param>
     public void Insert(TableRow row, bool hasNewId = false)
     {
-        if (Get(row.Table, row.Id) is not null)
+        if (Get(row.Table, row.Id) is { } other)
         {
+            NoteObstacle(other);
             throw RuleErrors.Duplicate(row.Table.Key);
         }
 
@@ -129,6 +133,15 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             }
         }
 
+        // PostgreSQL checks foreign keys last, so a statement that breaks both kinds of rule reports the duplicate.
+        foreach ((TableRow? old, TableRow? next) in written)
+        {
+            if (Present(next) is { } present)
+            {
+                RequireUnique(old, present);
+            }
+        }
+
         foreach ((TableRow? old, TableRow? next) in written)
         {
             if (old is not null)
@@ -136,13 +149,14 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
                 RequireNoOrphans(old, next);
             }
 
-            // A cascade may have deleted or changed the row since.
-            if (next is not null && Unlogged.Get(next.Table, next.Id) is { } present)
+            if (Present(next) is { } present)
             {
-                RequireUnique(old, present);
                 RequireParents(old, present);
             }
         }
+
+        // A cascade may have deleted or changed the row since.
+        TableRow? Present(TableRow? row) => row is null ? null : Unlogged.Get(row.Table, row.Id);
     }
 
     private static bool Cascades(Reference reference) =>
@@ -180,6 +194,9 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             throw DbErrors.TooLarge();
         }
     }
+
+    private void NoteObstacle(TableRow row) =>
+        Obstacle = Changes.Of(row.Table)?.Rows.ContainsKey(row.Id) == true ? null : row;
 
     private void Cascade(TableRow deleted)
     {
@@ -223,6 +240,7 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             )
             {
                 Log.NoteRow(child.Table, child.Id, child);
+                NoteObstacle(child);
                 throw RuleErrors.HasChildren(reference);
             }
         }
@@ -283,6 +301,7 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             )
             {
                 Log.NoteRow(other.Table, other.Id, other);
+                NoteObstacle(other);
                 throw RuleErrors.Duplicate(index);
             }
         }
