@@ -27,7 +27,7 @@ internal sealed class DatabaseSchema(LoomDatabase database)
     private readonly ConditionalWeakTable<IModel, object> defined = [];
     private readonly SemaphoreSlim turn = new(1);
 
-    private ILoomStore Store => database.Store;
+    private LoomStore Store => database.Store;
 
     public static DatabaseSchema Of(LoomDatabase database) => All.GetValue(database, static one => new(one));
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Loom.Core.Model;
-using Loom.Core.Records;
 using Loom.Core.Shapes;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
