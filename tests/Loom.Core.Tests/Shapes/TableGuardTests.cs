@@ -15,7 +15,7 @@ internal sealed class TableGuardTests
 {
     private static readonly MapShape Table = Shape("integer", ["Id:Int32"]);
 
-    private static Constraint IsRefused(string table) =>
+    private static EqualConstraint<WriteOutcome> IsRefused(string table) =>
         ErrorCode
             .IsThrown(LoomErrorCode.TableWriteRefused)
             .And.Message.Contains($"'{table}'")

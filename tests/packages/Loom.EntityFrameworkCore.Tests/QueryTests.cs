@@ -50,11 +50,11 @@ public sealed class QueryTests : ShopTests
     [Test]
     public async Task A_list_of_tuples_finds_the_rows_that_have_all_items_of_one()
     {
-        await SaveAsync(
+        await SaveManyAsync([
             new Product { Name = "a", Stock = 1 },
             new Product { Name = "a", Stock = 2 },
-            new Product { Name = "b", Stock = 2 }
-        );
+            new Product { Name = "b", Stock = 2 },
+        ]);
         List<(string, int)> wanted = [("a", 1), ("b", 2), ("b", 1)];
         IQueryable<int> ids = Open()
             .Products.Where(one => wanted.Contains(ValueTuple.Create(one.Name, one.Stock)))

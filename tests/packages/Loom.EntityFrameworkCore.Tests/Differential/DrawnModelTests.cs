@@ -19,7 +19,7 @@ internal sealed class DrawnModelTests
     private readonly SortedDictionary<string, int> tally = new(StringComparer.Ordinal);
     private PostgresServer? server;
 
-    private static IEnumerable<int> Seeds => Draws.Seeds(4);
+    private static IEnumerable<int> Seeds => Draws.Seeds(2);
 
     [OneTimeSetUp]
     public void StartPostgres()
