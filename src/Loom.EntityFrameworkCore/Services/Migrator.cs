@@ -39,7 +39,7 @@ internal sealed class Migrator(
         if (migrations.Migrations.Count > 0)
         {
             log.Logger.LogWarning(
-                new EventId(CoreEventId.ProviderBaseId, "MigrationClassesSkipped"),
+                ProviderEvents.MigrationClassesSkipped,
                 "Loom does not run the {Count} migration classes of this context, because the model is the schema. Move the rows that they insert to HasData or UseAsyncSeeding, and delete the classes.",
                 migrations.Migrations.Count
             );
