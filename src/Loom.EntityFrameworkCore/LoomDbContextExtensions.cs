@@ -69,10 +69,22 @@ public static class LoomDbContextExtensions
     public static EntityTypeBuilder HasRemovedColumns(this EntityTypeBuilder entity, params string[] columns)
     {
         ArgumentNullException.ThrowIfNull(entity);
-        string? earlier = (string?)entity.Metadata[TableShapes.RemovedColumns];
         return entity.HasAnnotation(
-            TableShapes.RemovedColumns,
-            string.Join('\n', earlier is null ? columns : [earlier, .. columns])
+            TableChange.RemovedColumns,
+            Append(entity.Metadata[TableChange.RemovedColumns], columns)
         );
     }
+
+    /// <summary>
+    /// Declares that the model has given up some tables, and has not renamed them. Loom asks for this when a context loses one
+    /// table and gains another. The stored rows stay, so that a rollback still finds them.
+    /// </summary>
+    public static ModelBuilder HasRemovedTables(this ModelBuilder model, params string[] tables)
+    {
+        ArgumentNullException.ThrowIfNull(model);
+        return model.HasAnnotation(LostTables.RemovedTables, Append(model.Model[LostTables.RemovedTables], tables));
+    }
+
+    private static string Append(object? earlier, string[] names) =>
+        string.Join('\n', earlier is string lines ? [lines, .. names] : names);
 }

@@ -19,6 +19,12 @@ internal sealed record TableShape(string[] Key)
     /// </summary>
     public string[]? Checked { get; init; }
 
+    /// <summary>The form of each value inside its JSON columns, by a path such as <c>Address.City</c> or <c>Tags[]</c>, and each value of its discriminator.</summary>
+    public Dictionary<string, string>? Paths { get; init; }
+
+    /// <summary>The names of the context classes that have used it. One that lacks it may have renamed it.</summary>
+    public string[]? Contexts { get; init; }
+
     /// <summary>Returns the columns for which <see cref="Checked"/> has the rule that they must not be null.</summary>
     public IEnumerable<string> RequiredColumns() =>
         from rule in Checked ?? []

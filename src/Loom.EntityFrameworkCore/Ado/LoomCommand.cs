@@ -92,11 +92,14 @@ internal sealed partial class LoomCommand : DbCommand
                 view => query.Rows(view, arguments),
                 Owner.LimitsOf(CommandTimeout, cancellationToken)
             );
-            return new RowReader(
-                query,
-                batches,
-                await batches.NextAsync(query, cancellationToken).ConfigureAwait(false)
-            );
+            List<object?[]> first = await batches.NextAsync(query, cancellationToken).ConfigureAwait(false);
+            if (!batches.HasEnded)
+            {
+                Owner.Unfinished.RemoveWhere(one => one.HasEnded);
+                Owner.Unfinished.Add(batches);
+            }
+
+            return new RowReader(query, batches, first);
         }
         catch (Exception error)
         {

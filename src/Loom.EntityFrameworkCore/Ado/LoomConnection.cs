@@ -7,12 +7,15 @@ using Loom.EntityFrameworkCore.Transactions;
 
 namespace Loom.EntityFrameworkCore.Ado;
 
-/// <summary>What EF Core takes for a connection. It holds no resource but its transaction, so opening it costs nothing.</summary>
+/// <summary>What EF Core takes for a connection. It holds no resource but its transaction and its readers, so opening it costs nothing.</summary>
 internal sealed class LoomConnection(LoomDatabase database) : DbConnection
 {
     private ConnectionState state;
 
     public DbSession Session { get; } = new(database);
+
+    /// <summary>The queries that still have rows to give. Closing the connection frees their memory.</summary>
+    public HashSet<RowBatches> Unfinished { get; } = [];
 
     /// <summary>The memory that one statement may hold.</summary>
     public long MaxQueryBytes { get; set; } = QueryMeter.DefaultMaxBytes;
@@ -57,6 +60,12 @@ internal sealed class LoomConnection(LoomDatabase database) : DbConnection
     public override Task CloseAsync()
     {
         state = ConnectionState.Closed;
+        foreach (RowBatches abandoned in Unfinished)
+        {
+            abandoned.Abandon();
+        }
+
+        Unfinished.Clear();
         return Session.RollBackAsync();
     }
 

@@ -20,6 +20,7 @@ internal sealed class RowBatches(
     private IEnumerator<object?[]>? rows;
     private long batchBytes;
     private bool hasFailed;
+    private bool isAbandoned;
 
     /// <summary>Whether no batch follows the last one.</summary>
     public bool HasEnded { get; private set; }
@@ -30,6 +31,13 @@ internal sealed class RowBatches(
         if (HasEnded)
         {
             return [];
+        }
+
+        if (isAbandoned)
+        {
+            throw new InvalidOperationException(
+                "The context was disposed of while a query still had rows. Read them first, for example with ToListAsync."
+            );
         }
 
         meter.Token = ct;
@@ -51,10 +59,21 @@ internal sealed class RowBatches(
         return batch;
     }
 
+    /// <summary>Frees its memory. A reader that continues gets an error, instead of too few rows.</summary>
+    public void Abandon()
+    {
+        isAbandoned = true;
+        Free();
+    }
+
     public void Dispose()
     {
         HasEnded = true;
+        Free();
+    }
 
+    private void Free()
+    {
         // A cancelled call returns before the thread that reads the disk for it. That thread still uses the rows.
         if (!hasFailed)
         {

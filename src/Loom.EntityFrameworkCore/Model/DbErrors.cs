@@ -29,9 +29,19 @@ internal static class DbErrors
     public static LoomDbException TooLarge(Exception? inner = null) =>
         new(
             LoomSqlStates.ProgramLimitExceeded,
-            "The change is larger than one commit can be, which is 1.5 MiB by default, including cascades. Nothing was applied. If it need not be atomic, call ExecuteUpdateInStepsAsync or ExecuteDeleteInStepsAsync outside of a transaction, deleting children before their parents, or call SaveChanges for fewer entities at a time. Otherwise raise LoomOptions.MaxRequestBytes.",
+            "The change is larger than one commit can be, which is 1.5 MiB by default, including cascades. Nothing was applied. If it need not be atomic, call ExecuteUpdateInStepsAsync or ExecuteDeleteInStepsAsync outside of a transaction, deleting children before their parents, or call SaveChanges for fewer entities at a time. Otherwise raise LoomOptions.MaxRequestBytes, up to 12 MiB.",
             inner
         );
+
+    public static LoomDbException TooLongForIndex(string table, string index) =>
+        new(
+            LoomSqlStates.ProgramLimitExceeded,
+            $"A row of {table} is too long for {index}, which holds about 30,000 characters per row. Nothing was applied. Shorten the value, or index a hash of it instead."
+        )
+        {
+            TableName = table,
+            ConstraintName = index,
+        };
 
     public static LoomDbException Changed(Exception? inner = null) =>
         new(
@@ -101,8 +111,8 @@ internal static class DbErrors
             or JsonException
             or RegexMatchTimeoutException => new(
                 LoomSqlStates.DataException,
-                "The statement has met a value that it cannot work with. Nothing was applied. The inner exception names the function; exclude such rows with Where.",
-                error
+                // The message of such an error often quotes the value.
+                $"A function of the statement has rejected a value ({error.GetType().Name}). Nothing was applied. Exclude such rows with Where, or correct the argument."
             ),
             _ => null,
         };

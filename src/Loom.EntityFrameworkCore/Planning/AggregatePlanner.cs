@@ -15,6 +15,11 @@ internal static class AggregatePlanner
             return null;
         }
 
+        if (kind is AggregateKind.Sum or AggregateKind.Average)
+        {
+            ConvertedValues.RequireNumber(argument);
+        }
+
         Scope owner = OwnerOf(scope, argument);
         SqlExpression[][] orderings = [.. all.Skip(2).Chunk(2)];
         Eval? value =

@@ -94,13 +94,18 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
             scope.Context.AliasesIn(condition).All(alias => alias == part.Table.Alias || !unread.Contains(alias))
         );
 
-    /// <summary>The table comes next that the narrowest key or index can reach, and else one that is joined to those so far.</summary>
-    private (int Index, bool IsJoined) ScoreOf(Part part)
+    /// <summary>
+    /// The table comes next that the narrowest key or index can reach, and else one that is joined to those so far, or has a
+    /// filter. A query for one page keeps its order, because it may end after a few rows.
+    /// </summary>
+    private (int Index, bool IsJoined, bool IsFiltered) ScoreOf(Part part)
     {
-        TableBounds conditions = new(scope.Context, part.Table.Alias, ReadyWith(part));
+        List<SqlExpression> ready = ReadyWith(part);
+        TableBounds conditions = new(scope.Context, part.Table.Alias, ready);
         return (
             IndexChoice.Best(part.Table.Table!, conditions, orderedBy: null).Score,
-            conditions.Equalities.Any(one => scope.Context.AliasesIn(one.Other).Count > 0)
+            conditions.Equalities.Any(one => scope.Context.AliasesIn(one.Other).Count > 0),
+            scope.Select.Limit is null && ready.Exists(one => scope.Context.AliasesIn(one).Contains(part.Table.Alias))
         );
     }
 

@@ -116,6 +116,7 @@ internal static class ScalarPlanner
 
     private static Eval OfBinary(Scope scope, SqlBinaryExpression binary)
     {
+        ConvertedValues.RequireComputable(binary);
         Eval left = scope.Plan(binary.Left);
 
         // The sum of no decimals is the integer 0, which must not turn a division into one of integers.

@@ -56,7 +56,11 @@ internal sealed record Bound(SqlExpression Own, BoundKind Kind, SqlExpression Ot
     /// <summary>A number of another kind has another encoding, and 1.5 has none among integers.</summary>
     private static bool HasFormOf(TableColumn column, SqlExpression value)
     {
-        Type? type = value.TypeMapping is { Converter: not null } mapping ? Values.StoredTypeOf(mapping) : value.Type;
+        // The parameter of Find has the type object, and the mapping of its column.
+        Type? type =
+            value.TypeMapping is { } mapping && (mapping.Converter is not null || value.Type == typeof(object))
+                ? Values.StoredTypeOf(mapping)
+                : value.Type;
         return value is SqlConstantExpression { Value: null }
             || type == column.Type
             || (column.Form == KeyForms.Integer && KeyPart.FormOf(type, isIndexed: true) == column.Form);

@@ -50,11 +50,14 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
             block = await DrawAsync(column, 1).ConfigureAwait(false);
         }
 
-        blocks[name] = block with { Next = block.Next + 1 };
+        blocks[name] = block with { Next = block.Next + StrideOf(column) };
         return column.Default.Sequence is { } sequence
-            ? checked(sequence.StartValue + ((block.Next - 1) * sequence.IncrementBy))
+            ? checked(sequence.StartValue + ((block.Next - 1) * Math.Sign(sequence.IncrementBy)))
             : block.Next;
     }
+
+    /// <summary>The counter of a sequence is the distance from its start, so that a changed increment repeats no number.</summary>
+    private static long StrideOf(TableColumn column) => Math.Abs((long)(column.Default.Sequence?.IncrementBy ?? 1));
 
     /// <summary>Returns the columns that share a counter. Those are several if each type of a hierarchy has a table with all its columns.</summary>
     private static TableColumn[] SharersOf(TableColumn column)
@@ -78,34 +81,18 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
     {
         TableColumn first = SharersOf(column)[0];
         return column.Default.Sequence is { } sequence
-            ? $"{database.Name}/.sequences/{sequence.Name}"
+            ? $"{database.Name}/.sequences/{(sequence.Schema is null ? "" : sequence.Schema + ".")}{sequence.Name}"
             : $"{database.Name}/{Table.Of(first.Source.Table).Name}/{first.Name}";
     }
 
     /// <summary>Draws numbers above the counter and above the highest key, so that rows with given ids need no setval.</summary>
-    private async Task<(long First, long Last)> DrawAsync(TableColumn column, int count)
+    private async Task<(long First, long Last)> DrawAsync(TableColumn column, int rows)
     {
-        string key = IdBlocks.KeyOf(NameOf(column));
-        for (long step = count; ; )
+        long count = rows * StrideOf(column);
+        byte[] key = KeyText.Bytes(IdBlocks.KeyOf(NameOf(column)));
+        while (true)
         {
-            Transaction add = new(
-                [],
-                [new PutOperation(KeyText.Bytes(key), StoredNumber.Write(step)) { Adds = true }],
-                []
-            );
-            TransactionResult drawn;
-            try
-            {
-                drawn = await database.Store.TransactAsync(add, null, limits.Token).ConfigureAwait(false);
-            }
-            catch (LoomException unknown) when (unknown.Outcome == WriteOutcome.Unknown)
-            {
-                throw new LoomDbException(
-                    LoomSqlStates.CannotConnectNow,
-                    "The cluster has given no ids for the new rows in time. Nothing was applied. Try again.",
-                    unknown
-                );
-            }
+            TransactionResult drawn = await SendAsync(new([], [Add(count)], [])).ConfigureAwait(false);
 
             // Later rows have higher ids from this counter, so the rows are read at the revision that has raised it.
             using QueryMeter meter = new(limits);
@@ -117,7 +104,37 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
                 return (drawn.Counter - count + 1, drawn.Counter);
             }
 
-            step = Math.Max(0, highest - drawn.Counter) + count;
+            // Of all callers that have seen the same gap, only the first closes it. Otherwise their steps would add up.
+            byte[] raised = [.. key, .. "/.raised"u8];
+            Compare isFirst = new(
+                KeyRange.Single(raised),
+                CompareTarget.Mod,
+                CompareOperator.Less,
+                drawn.Revision.Number
+            );
+            if (highest > drawn.Counter)
+            {
+                await SendAsync(new([isFirst], [Add(highest - drawn.Counter), new PutOperation(raised, default)], []))
+                    .ConfigureAwait(false);
+            }
+        }
+
+        PutOperation Add(long step) => new(key, StoredNumber.Write(step)) { Adds = true };
+    }
+
+    private async Task<TransactionResult> SendAsync(Transaction change)
+    {
+        try
+        {
+            return await database.Store.TransactAsync(change, null, limits.Token).ConfigureAwait(false);
+        }
+        catch (LoomException unknown) when (unknown.Outcome == WriteOutcome.Unknown)
+        {
+            throw new LoomDbException(
+                LoomSqlStates.CannotConnectNow,
+                "The cluster has given no ids for the new rows in time. Nothing was applied. Try again.",
+                unknown
+            );
         }
     }
 

@@ -7,7 +7,6 @@ using Loom.Core.Runtime;
 using Loom.Core.Transactions;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
-using Loom.EntityFrameworkCore.Tables;
 using Loom.EntityFrameworkCore.Transactions;
 using Loom.Store.Access;
 using Microsoft.EntityFrameworkCore;
@@ -54,6 +53,13 @@ internal sealed class DatabaseSchema(LoomDatabase database)
         return database.Store.Range(StoredShape.Query(database.Keys)).KeyValues.Any(IsTable);
     }
 
+    /// <summary>Returns whether the store has all tables, rules and rows of <c>HasData</c> that a context's model asks for.</summary>
+    public async Task<bool> IsCurrentAsync(DbContext context, CommandLimits limits)
+    {
+        await ReachClusterAsync(limits.Token).ConfigureAwait(false);
+        return await new ModelDefinition(database, context, limits).IsCurrentAsync().ConfigureAwait(false);
+    }
+
     /// <summary>Defines the tables of a context's model.</summary>
     /// <param name="context">The context.</param>
     /// <param name="mode">How much to do.</param>
@@ -78,7 +84,7 @@ internal sealed class DatabaseSchema(LoomDatabase database)
                 return false;
             }
 
-            bool hasCreated = await DefineNowAsync(context, mode, limits).ConfigureAwait(false);
+            bool hasCreated = await new ModelDefinition(database, context, limits).ApplyAsync().ConfigureAwait(false);
             defined.AddOrUpdate(context.Model, this);
             return hasCreated;
         }
@@ -140,42 +146,6 @@ internal sealed class DatabaseSchema(LoomDatabase database)
 
         await Store.TransactAsync(StoredShape.Replace(map, shape, default), null, ct).ConfigureAwait(false);
     }
-
-    private async Task<bool> DefineNowAsync(DbContext context, DefineMode mode, CommandLimits limits)
-    {
-        TableDefinition[] tables = Array.ConvertAll(Table.AllOf(context.Model), table => new TableDefinition(
-            database,
-            table,
-            limits
-        ));
-        List<string> reasons = [];
-        foreach (TableDefinition table in tables)
-        {
-            await table.ReadAsync().ConfigureAwait(false);
-            reasons.AddRange(await table.CheckAsync().ConfigureAwait(false));
-        }
-
-        if (reasons.Count > 0)
-        {
-            throw TableDefinition.Mismatch(reasons);
-        }
-
-        await Task.WhenAll(tables.Where(table => !table.IsDefined).Select(table => table.ApplyAsync()))
-            .ConfigureAwait(false);
-        if (mode != DefineMode.Migrate && Array.TrueForAll(tables, table => table.Exists))
-        {
-            return false;
-        }
-
-        Seeding seeding = new(
-            Array.ConvertAll(tables, table => table.Table),
-            Seeding.SeedsOf(context),
-            updatesExisting: mode == DefineMode.Migrate
-        );
-        return await new Committer(database, seeding, limits) { Creates = () => seeding.Marks }
-                .CommitAsync()
-                .ConfigureAwait(false) > 0;
-    }
 }
 
 internal enum DefineMode
@@ -186,6 +156,6 @@ internal enum DefineMode
     /// <summary>Checks the store again, and creates what is missing.</summary>
     Create,
 
-    /// <summary>Also brings the rows of <c>HasData</c> up to date.</summary>
+    /// <summary>Also waits for new indexes without a timeout, unless the context has one.</summary>
     Migrate,
 }

@@ -10,6 +10,18 @@ namespace Loom.EntityFrameworkCore.Schema;
 /// <param name="Holds">Tests one row.</param>
 internal sealed record RowRule(string Name, Func<TableRow, RowView, bool> Holds)
 {
+    /// <summary>What to do about the rows that break it.</summary>
+    public string Advice { get; private init; } = "Change or delete them with the present release";
+
+    /// <summary>Returns the rule under which a column may get another default.</summary>
+    public static RowRule IsStored(TableColumn column) =>
+        new($"{column.Name} is stored in each row before its default or its nullability changes", (row, _) =>
+            row.Has(column)
+        )
+        {
+            Advice = $"Set {column.Name} in all rows with ExecuteUpdateInStepsAsync in the present release",
+        };
+
     public static IEnumerable<RowRule> AllOf(Table table)
     {
         foreach (TableColumn column in table.Columns.Except(table.Key.Columns))

@@ -12,17 +12,13 @@ namespace Loom.EntityFrameworkCore.Schema;
 
 /// <summary>Creates tables, together with their rows of <c>HasData</c>, in one commit.</summary>
 /// <remarks>
-/// Each such row is also kept as it was given. So <c>Migrate</c> can add the rows that a later model brings, and change the
+/// Each such row is also kept as it was given. So a later model can add its new rows, and change the
 /// columns that it changes, without undoing what the application has changed or deleted.
 /// </remarks>
 /// <param name="tables">All tables of the model.</param>
 /// <param name="seeds">Their rows of <c>HasData</c>, with the columns that those give.</param>
-/// <param name="updatesExisting">Whether tables that exist get new and changed rows too.</param>
-internal sealed class Seeding(
-    Table[] tables,
-    List<(Table Table, Dictionary<TableColumn, object?> Values)> seeds,
-    bool updatesExisting
-) : Statement
+internal sealed class Seeding(Table[] tables, List<(Table Table, Dictionary<TableColumn, object?> Values)> seeds)
+    : Statement
 {
     private List<PutOperation> marks = [];
     private List<Compare> conditions = [];
@@ -76,28 +72,24 @@ internal sealed class Seeding(
         marks = [];
         conditions = [];
         LoomDatabase database = workspace.Stored.Database;
-        HashSet<Table> created = [];
+        int created = 0;
         foreach (Table table in tables)
         {
             byte[] key = database.MapOf(table).Table;
             if (Read(workspace, key) is null)
             {
-                created.Add(table);
+                created++;
                 marks.Add(new(key, default));
             }
         }
 
-        foreach (
-            (Table table, Dictionary<TableColumn, object?> values) in seeds.Where(one =>
-                updatesExisting || created.Contains(one.Table)
-            )
-        )
+        foreach ((Table table, Dictionary<TableColumn, object?> values) in seeds)
         {
             Seed(workspace, table, values);
         }
 
         workspace.Settle();
-        return created.Count;
+        return created;
     }
 
     private void Seed(Workspace workspace, Table table, Dictionary<TableColumn, object?> given)
@@ -136,6 +128,12 @@ internal sealed class Seeding(
                 ),
                 hasNewId: true
             );
+        }
+        else if (before is null && Array.Exists(changed, one => !ValueEquality.Same(present![one], seed[one])))
+        {
+            throw TableDefinition.Mismatch([
+                $"A new row of HasData for {table} has the key of another stored row. Give it a key that no row has, such as a negative one.",
+            ]);
         }
         else if (before is not null && present is not null)
         {

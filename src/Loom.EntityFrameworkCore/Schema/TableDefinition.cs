@@ -8,14 +8,16 @@ using Loom.EntityFrameworkCore.Tables;
 namespace Loom.EntityFrameworkCore.Schema;
 
 /// <summary>Brings the shape and the indexes of one map in line with a table of the model. Any number of servers may do so at once.</summary>
-internal sealed class TableDefinition(LoomDatabase database, Table table, CommandLimits limits)
+internal sealed class TableDefinition(LoomDatabase database, Table table, string context, CommandLimits limits)
 {
+    private const int MaxRaces = 32;
+
     private readonly MapKeys map = database.MapOf(table);
-    private readonly MapShape own = TableShapes.Describe(table);
+    private readonly MapShape own = TableShapes.Describe(table, context);
+    private readonly HashSet<string> added = [];
     private ReadOnlyMemory<byte> storedBytes;
     private MapShape? stored;
     private StoredIndex[] indexes = [];
-    private Revision revision;
     private bool hasRows;
 
     public Table Table => table;
@@ -28,6 +30,8 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, Comman
         TableShapes.Merge(own, stored) is null
         && !Missing.Any()
         && Unique.All(one => one is { IsBuilt: true, Duplicates: 0 });
+
+    private TableChange? Change => stored is null ? null : new(table, own, stored);
 
     private IEnumerable<TableIndex> Missing =>
         table.Indexes.Where(index => !index.IsKey && !indexes.Any(one => one.Id == index.Id));
@@ -66,49 +70,86 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, Comman
         indexes = StoredIndex.ReadAll(read[1]);
         hasRows = read[2].KeyValues.Count > 0;
         Exists = read[3].KeyValues.Count > 0;
-        revision = read[2].Revision;
     }
 
-    /// <summary>Returns the reasons why the model must not use the map. For a new rule, it reads all rows.</summary>
-    public async Task<List<string>> CheckAsync()
-    {
-        if (stored is { Table: null } || (stored is null && hasRows && !Exists))
-        {
-            return
+    /// <summary>Returns the reasons why the model must not use the map, as far as its shape tells.</summary>
+    /// <param name="newTables">The tables of the model that are not stored yet.</param>
+    public IEnumerable<string> Refusals(Table[] newTables) =>
+        stored is { Table: null } || (stored is null && hasRows && !Exists)
+            ?
             [
                 $"The map {database.Name}/{table.Name} belongs to a LoomMap, and is no table. Give the database another name in UseLoom, or the table another with ToTable.",
-            ];
-        }
+            ]
+            : Change?.Refusals(newTables, hasRows) ?? [];
 
-        List<string> reasons = stored is null ? [] : [.. TableShapes.Refusals(table, own, stored)];
-        RowRule[] rules = [.. RowRule.AllOf(table).ExceptBy(stored?.Table!.Checked ?? [], rule => rule.Name)];
-        if (reasons.Count > 0 || rules.Length == 0 || !hasRows)
+    /// <summary>Reads all rows if the model has a new rule, and returns a reason for each rule that some of them break.</summary>
+    /// <param name="rows">The revision to read, and the rows that the model will add.</param>
+    public async Task<List<string>> FindBrokenRulesAsync(RowView rows)
+    {
+        RowRule[] rules =
+        [
+            .. RowRule.AllOf(table).ExceptBy(stored?.Table!.Checked ?? [], rule => rule.Name),
+            .. Change?.ChangedDefaults.Select(RowRule.IsStored) ?? [],
+        ];
+        if (rules.Length == 0 || !hasRows)
         {
-            return reasons;
+            return [];
         }
 
         // The time of this scan is bounded by the table, and a server cannot start without it.
         using QueryMeter meter = new(limits with { Timeout = CommandLimits.TimeoutOf(0) });
         return await MeteredWork
-            .RunAsync(meter, () => FindBroken(rules, new(new(database, revision, meter), Changes.None)))
+            .RunAsync(meter, () => FindBroken(rules, rows with { Stored = new(database, rows.Stored.Revision, meter) }))
             .ConfigureAwait(false);
     }
 
-    /// <summary>Defines the missing indexes, waits for the unique ones, and adds the model to the stored shape.</summary>
-    public async Task ApplyAsync()
+    /// <summary>Defines the missing indexes, and waits for the unique ones. It returns why the rows do not fit those.</summary>
+    public async Task<string[]> BuildIndexesAsync()
     {
-        const int MaxRaces = 32;
-        IndexOperation[] missing = [.. Missing.Select(index => IndexOperation.Define(map, index.Definition!))];
-        if (missing.Length > 0)
+        // Another server drops an index again if it is the first to find duplicates.
+        for (int races = 0; races == 0 || Missing.Any(); races++)
         {
-            await ChangeAsync(new([], missing, [])).ConfigureAwait(false);
+            IndexOperation[] missing = [.. Missing.Select(index => IndexOperation.Define(map, index.Definition!))];
+            added.UnionWith(Missing.Select(index => index.Id));
+            if (missing.Length > 0)
+            {
+                await ChangeAsync(races < MaxRaces ? new([], missing, []) : throw DbErrors.Changed())
+                    .ConfigureAwait(false);
+            }
+
+            await AwaitUniqueIndexesAsync().ConfigureAwait(false);
         }
 
-        await AwaitUniqueIndexesAsync().ConfigureAwait(false);
+        return
+        [
+            .. from broken in Unique
+            where broken.Duplicates > 0
+            select $"{broken.Duplicates} rows of {table} repeat the value of another in the new unique index {broken.Name}. Change or delete them with the present release, and then deploy this one.",
+        ];
+    }
+
+    /// <summary>Drops the new unique indexes of a rejected model, which would reject writes of the present release.</summary>
+    public async Task WithdrawAsync()
+    {
+        IndexOperation[] drops =
+        [
+            .. from index in Unique
+            where index.Duplicates > 0 || added.Contains(index.Id)
+            select IndexOperation.Of(IndexAction.Drop, map, index.Id),
+        ];
+        if (drops.Length > 0)
+        {
+            await ChangeAsync(new([], drops, [])).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Adds the model to the stored shape.</summary>
+    public async Task MergeShapeAsync()
+    {
         for (int races = 0; TableShapes.Merge(own, stored) is { } next; races++)
         {
             // The change does nothing if another model came first, and then this one is compared with that.
-            if (races > 0 && await CheckAsync().ConfigureAwait(false) is [_, ..] reasons)
+            if (races > 0 && Refusals([]).ToArray() is [_, ..] reasons)
             {
                 throw Mismatch(reasons);
             }
@@ -137,7 +178,7 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, Comman
                 .Index()
                 .Where(one => counts[one.Index] > 0)
                 .Select(one =>
-                    $"{counts[one.Index]} rows of {table} break the new rule that {one.Item.Name}. Change or delete them with the present release, and then deploy this one."
+                    $"{counts[one.Index]} rows of {table} break the new rule that {one.Item.Name}. {one.Item.Advice}, and then deploy this one."
                 ),
         ];
     }
@@ -177,15 +218,6 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, Comman
 
             await Task.Delay(TimeSpan.FromMilliseconds(20), limits.Token).ConfigureAwait(false);
             await ReadAsync().ConfigureAwait(false);
-        }
-
-        // The index goes again, or it would reject writes of the present release.
-        if (Unique.FirstOrDefault(one => one.Duplicates > 0) is { } broken)
-        {
-            await ChangeAsync(new([], [IndexOperation.Of(IndexAction.Drop, map, broken.Id)], [])).ConfigureAwait(false);
-            throw Mismatch([
-                $"{broken.Duplicates} rows of {table} repeat the value of another in the new unique index {broken.Name}. Change or delete them with the present release, and then deploy this one.",
-            ]);
         }
     }
 }

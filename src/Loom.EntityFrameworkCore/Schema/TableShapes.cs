@@ -1,19 +1,22 @@
 using System.Text;
 using Loom.Core.Shapes;
+using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Tables;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Loom.EntityFrameworkCore.Schema;
 
-/// <summary>Describes a table as the shape of a map, and compares that with the stored shape (rule X8).</summary>
-/// <remarks>The stored shape is the union of all models that have used the table. So a rollback is never rejected.</remarks>
+/// <summary>Describes a table as the shape of a map, and adds that to the stored shape (rule X8).</summary>
+/// <remarks>The stored shape is the union of all models that have used the table. So a rollback finds its columns.</remarks>
 internal static class TableShapes
 {
-    /// <summary>The annotation of an entity type with the names of the columns that it has given up.</summary>
-    public const string RemovedColumns = "Loom:RemovedColumns";
+    public const int Version = 1;
 
-    private const int Version = 1;
+    /// <summary>The form of a path such as <c>Discriminator=Cat</c>, which names a class of a hierarchy.</summary>
+    public const string Subclass = "class";
 
-    public static MapShape Describe(Table table)
+    public static MapShape Describe(Table table, string context)
     {
         TypeShape row = new([ShapeForms.Object])
         {
@@ -49,6 +52,8 @@ internal static class TableShapes
                     )),
                 ],
                 Checked = [.. RowRule.AllOf(table).Select(rule => rule.Name)],
+                Paths = table.Columns.SelectMany(PathsOf).DistinctBy(path => path.Key).ToDictionary(),
+                Contexts = [context],
             },
         };
     }
@@ -57,6 +62,12 @@ internal static class TableShapes
     public static MapShape? Merge(MapShape own, MapShape? stored)
     {
         TableShape? before = stored?.Table;
+
+        // A model in which a column is optional may store nulls, so a later one that requires it must check the rows again.
+        IEnumerable<string> relaxed = own.Versions[Version]
+            .Types[0]
+            .Members!.Select(column => column.Name + TableShape.IsRequired)
+            .Except(own.Table!.Checked!);
         TableShape united = own.Table! with
         {
             References =
@@ -65,72 +76,52 @@ internal static class TableShapes
                     (string.Join('\0', one.Columns), one.Parent)
                 ),
             ],
-            Checked = [.. (before?.Checked ?? []).Union(own.Table.Checked!)],
+            Checked = [.. (before?.Checked ?? []).Union(own.Table.Checked!).Except(relaxed)],
+            Paths = (before?.Paths ?? []).UnionBy(own.Table.Paths!, path => path.Key).ToDictionary(),
+            Contexts = [.. (before?.Contexts ?? []).Union(own.Table.Contexts!)],
         };
-        bool hasNewRule = united.Checked.Length != before?.Checked?.Length;
-        return (own.MergeInto(stored) ?? (hasNewRule ? stored : null)) is { } next
-            ? next with
-            {
-                Table = united,
-            }
-            : null;
+        bool hasNews =
+            !united.Checked.SequenceEqual(before?.Checked ?? [])
+            || united.Paths.Count != before?.Paths?.Count
+            || united.Contexts.Length != before.Contexts?.Length;
+        return (own.MergeInto(stored) ?? (hasNews ? stored : null)) is { } next ? next with { Table = united } : null;
     }
 
-    /// <summary>Returns each reason why the model would misread or lose stored rows, with what to do.</summary>
-    public static IEnumerable<string> Refusals(Table table, MapShape own, MapShape stored)
-    {
-        if (
-            !stored.Table!.Key.SequenceEqual(own.Table!.Key)
-            || !stored.Key.Types[0].Forms.Contains(own.Key.Types[0].Forms[0])
-        )
-        {
-            yield return $"The rows of {table} are stored under the key ({string.Join(", ", stored.Table.Key)}), of the types ({stored.Key.Types[0].Forms[0]}). Keep that key, or give the entity another table with ToTable, and copy the rows.";
-            yield break;
-        }
+    public static string[] NamesOf(TableColumn[] columns) => Array.ConvertAll(columns, column => column.Name);
 
-        ValueShape rows = stored.Versions[Version];
-        Dictionary<string, MemberShape> known = rows.Types[0].Members!.ToDictionary(one => one.Name);
-        TableColumn[] added = Array.FindAll(table.Columns, column => !known.ContainsKey(column.Name));
-        IEnumerable<string> removed = table.Source.EntityTypeMappings.SelectMany(one =>
-            one.TypeBase.FindAnnotation(RemovedColumns)?.Value is string names ? names.Split('\n') : []
-        );
-        foreach (string lost in added.Length == 0 ? [] : known.Keys.Except(NamesOf(table.Columns)).Except(removed))
-        {
-            yield return $"{table} loses the column {lost} and gains {added[0].Name}. If that is a rename, keep the stored name with HasColumnName(\"{lost}\"). If {lost} is no longer needed, say so with HasRemovedColumns(\"{lost}\") on the entity.";
-        }
-
-        foreach (
-            TableColumn column in added.Where(one =>
-                one.Default.Kind is DefaultKind.Time or DefaultKind.NewGuid or DefaultKind.Counter && !one.IsNullable
-            )
-        )
-        {
-            yield return $"The new column {column} has a generated value, which the stored rows lack. Make it nullable, and fill it with ExecuteUpdateInStepsAsync.";
-        }
-
-        foreach (
-            MemberShape member in own.Versions[Version].Types[0].Members!.Where(one => known.ContainsKey(one.Name))
-        )
-        {
-            MemberShape before = known[member.Name];
-            TableColumn column = table[member.Name];
-            string form = FormOf(column).TrimEnd('?');
-            string[] forms = Array.ConvertAll(rows.Types[before.Type!.Value].Forms, one => one.TrimEnd('?'));
-            if (!forms.Contains(form) && !Array.TrueForAll(forms, one => ShapeForms.Holds(form, one)))
-            {
-                yield return $"The column {column} is stored as {forms[^1]}, and the model has {form}. Keep the stored type with HasConversion, or add a column with another name, and fill it with ExecuteUpdateInStepsAsync.";
-            }
-            else if (before.MayBeMissing && DefaultValues.Differ(before, member))
-            {
-                yield return $"Rows that are older than the column {column} read it as {before.Default}, and this model would read {member.Default}. Keep the column's default and nullability, and set the value for new rows in the entity's class.";
-            }
-        }
-    }
-
-    private static string[] NamesOf(TableColumn[] columns) => Array.ConvertAll(columns, column => column.Name);
-
-    private static string FormOf(TableColumn column) =>
+    public static string FormOf(TableColumn column) =>
         column.IsJson
             ? ShapeForms.Any
             : ShapeForms.OfValue(column.Type) + (column.IsNullable && column.Type.IsValueType ? "?" : "");
+
+    private static IEnumerable<KeyValuePair<string, string>> PathsOf(TableColumn column) =>
+        column switch
+        {
+            { HierarchyOfDiscriminator: { } root } => from type in root.GetConcreteDerivedTypesInclusive()
+            let value = Values.ToStored(column.Source.StoreTypeMapping, type.GetDiscriminatorValue())
+            select KeyValuePair.Create(FormattableString.Invariant($"{column.Name}={value}"), Subclass),
+            { IsJson: false } => [],
+            { Source.StoreTypeMapping.ElementTypeMapping: null } => PathsOf(column.Name, column.Source.JsonElement),
+            _ => PathsOf(column.Name, column.Source.StoreTypeMapping),
+        };
+
+    private static IEnumerable<KeyValuePair<string, string>> PathsOf(string path, IRelationalJsonElement? element) =>
+        element switch
+        {
+            IRelationalJsonObject owner => owner.Properties.SelectMany(one =>
+                PathsOf($"{path}.{one.PropertyName}", one)
+            ),
+            IRelationalJsonArray { StoreTypeMapping.ElementTypeMapping: null }
+            or IRelationalJsonArray { StoreTypeMapping: null } => PathsOf(
+                $"{path}[]",
+                ((IRelationalJsonArray)element).ElementType
+            ),
+            { StoreTypeMapping: { } mapping } => PathsOf(path, mapping),
+            _ => [],
+        };
+
+    private static IEnumerable<KeyValuePair<string, string>> PathsOf(string path, RelationalTypeMapping mapping) =>
+        mapping.ElementTypeMapping is RelationalTypeMapping element
+            ? PathsOf($"{path}[]", element)
+            : [new(path, ShapeForms.OfValue(Values.StoredTypeOf(mapping)))];
 }

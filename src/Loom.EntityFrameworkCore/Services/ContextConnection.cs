@@ -56,6 +56,9 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
             )
         );
 
+    public Task<bool> IsCurrentAsync(CancellationToken ct) =>
+        DbErrors.TranslateAsync(() => Schema.IsCurrentAsync(Context, Loom.LimitsOf(CommandTimeout, ct)));
+
     protected override DbConnection CreateDbConnection() =>
         new LoomConnection(
             options.Database ?? throw new InvalidOperationException("The context has no store. Call UseLoom(store).")

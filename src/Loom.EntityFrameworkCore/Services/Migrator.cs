@@ -36,53 +36,15 @@ internal sealed class Migrator(
             throw DbErrors.NoMigrations();
         }
 
-        if (migrations.Migrations.Count > 0)
+        if (((ModelAsMigration)migrations).Classes is > 0 and int classes)
         {
             log.Logger.LogWarning(
                 ProviderEvents.MigrationClassesSkipped,
                 "Loom does not run the {Count} migration classes of this context, because the model is the schema. Move the rows that they insert to HasData or UseAsyncSeeding, and delete the classes.",
-                migrations.Migrations.Count
+                classes
             );
         }
 
         return ((DatabaseCreator)creator).PrepareAsync(DefineMode.Migrate, isAsync, ct);
     }
-}
-
-/// <summary>Says that no migration class has been applied, so that code which asks for the pending ones goes on to <c>Migrate</c>.</summary>
-internal sealed class NoHistory : IHistoryRepository
-{
-    public LockReleaseBehavior LockReleaseBehavior => LockReleaseBehavior.Explicit;
-
-    public bool Exists() => false;
-
-    public Task<bool> ExistsAsync(CancellationToken cancellationToken = default) => Task.FromResult(false);
-
-    public IReadOnlyList<HistoryRow> GetAppliedMigrations() => [];
-
-    public Task<IReadOnlyList<HistoryRow>> GetAppliedMigrationsAsync(CancellationToken cancellationToken = default) =>
-        Task.FromResult(GetAppliedMigrations());
-
-    public void Create() => throw DbErrors.NoMigrations();
-
-    public Task CreateAsync(CancellationToken cancellationToken = default) => throw DbErrors.NoMigrations();
-
-    public IMigrationsDatabaseLock AcquireDatabaseLock() => throw DbErrors.NoMigrations();
-
-    public Task<IMigrationsDatabaseLock> AcquireDatabaseLockAsync(CancellationToken cancellationToken = default) =>
-        throw DbErrors.NoMigrations();
-
-    public string GetCreateScript() => throw DbErrors.NoMigrations();
-
-    public string GetCreateIfNotExistsScript() => throw DbErrors.NoMigrations();
-
-    public string GetInsertScript(HistoryRow row) => throw DbErrors.NoMigrations();
-
-    public string GetDeleteScript(string migrationId) => throw DbErrors.NoMigrations();
-
-    public string GetBeginIfNotExistsScript(string migrationId) => throw DbErrors.NoMigrations();
-
-    public string GetBeginIfExistsScript(string migrationId) => throw DbErrors.NoMigrations();
-
-    public string GetEndIfScript() => throw DbErrors.NoMigrations();
 }

@@ -26,6 +26,12 @@ internal sealed partial class ModelCheck(
         }
     }
 
+    /// <summary>EF Core warns that the tables of a hierarchy could generate the same key. Here they share one counter.</summary>
+    protected override void ValidateValueGeneration(
+        IKey key,
+        IDiagnosticsLogger<DbLoggerCategory.Model.Validation> logger
+    ) { }
+
     private static IEnumerable<string> OfModel(IModel model)
     {
         foreach (IDbFunction function in model.GetDbFunctions().Where(one => one.Translation is null))
@@ -112,9 +118,14 @@ internal sealed partial class ModelCheck(
                 yield return $"{name} is a row version of the type {type.Name}. Give it the type byte[], uint, long or Guid.";
             }
         }
+        else if (property.ValueGenerated.HasFlag(ValueGenerated.OnUpdate) && !property.DeclaringType.IsMappedToJson())
+        {
+            yield return $"{name} is generated at each update, which needs a trigger. Remove ValueGeneratedOnUpdate, ValueGeneratedOnAddOrUpdate or DatabaseGeneratedOption.Computed, and set the value in SaveChanges or an interceptor.";
+        }
         else if (
             property.GetDefaultValueSql() is { } sql
-            && ColumnDefault.Parse(sql, type, property.DeclaringType.Model).Kind == DefaultKind.Unsupported
+            && ColumnDefault.Parse(sql, property.GetRelationalTypeMapping(), property.DeclaringType.Model).Kind
+                == DefaultKind.Unsupported
         )
         {
             yield return $"{name} has the default {sql}. Loom computes only a literal, the present time, a new Guid and the next value of a HasSequence. Use HasDefaultValue, or set the value in the entity.";
@@ -150,6 +161,18 @@ internal sealed partial class ModelCheck(
         {
             yield return $"{name} is on a list or a JSON document. Keep the unique value in a column of its own.";
         }
+        else if (!IsInOneTable(index))
+        {
+            yield return $"{name} has columns of several tables. Move its properties to one table.";
+        }
+    }
+
+    private static bool IsInOneTable(IIndex index)
+    {
+        IEnumerable<IEnumerable<StoreObjectIdentifier>> tables = index
+            .Properties.Cast<IProperty>()
+            .Select(one => one.GetMappedStoreObjects(StoreObjectType.Table));
+        return tables.Aggregate((shared, next) => shared.Intersect(next)).Any();
     }
 
     /// <summary>The column types of PostgreSQL, SQL Server, MySQL and SQLite that only store a value.</summary>

@@ -3,6 +3,7 @@ using Loom.EntityFrameworkCore.Translation;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Metadata.Conventions;
 using Microsoft.EntityFrameworkCore.Metadata.Conventions.Infrastructure;
 using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Query;
@@ -40,7 +41,8 @@ internal static class ProviderServices
             .TryAdd<IUpdateSqlGenerator, NoUpdateSql>()
             .TryAdd<IRelationalDatabaseCreator, DatabaseCreator>()
             .TryAdd<IMigrator, Migrator>()
-            .TryAdd<IHistoryRepository, NoHistory>()
+            .TryAdd<IMigrationsAssembly, ModelAsMigration>()
+            .TryAdd<IHistoryRepository, ModelHistory>()
             .TryAddCoreServices();
 
     private sealed class Logging : RelationalLoggingDefinitions;
@@ -48,7 +50,27 @@ internal static class ProviderServices
     private sealed class Conventions(
         ProviderConventionSetBuilderDependencies dependencies,
         RelationalConventionSetBuilderDependencies relational
-    ) : RelationalConventionSetBuilder(dependencies, relational);
+    ) : RelationalConventionSetBuilder(dependencies, relational)
+    {
+        public override ConventionSet CreateConventionSet()
+        {
+            ConventionSet all = base.CreateConventionSet();
+            all.Replace<ValueGenerationConvention>(new GeneratedKeys(Dependencies, RelationalDependencies));
+            return all;
+        }
+    }
+
+    /// <summary>Generates the keys of a hierarchy with a table for each concrete type too. Its tables share one counter.</summary>
+    private sealed class GeneratedKeys(
+        ProviderConventionSetBuilderDependencies dependencies,
+        RelationalConventionSetBuilderDependencies relational
+    ) : RelationalValueGenerationConvention(dependencies, relational)
+    {
+        protected override bool MappingStrategyAllowsValueGeneration(
+            IConventionProperty property,
+            string? mappingStrategy
+        ) => true;
+    }
 
     /// <summary>EF Core demands this service, and never calls it here.</summary>
     private sealed class NoUpdateSql(UpdateSqlGeneratorDependencies dependencies) : UpdateSqlGenerator(dependencies);

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Text;
+using System.Text.Json;
 using Loom.EntityFrameworkCore.Tables;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.EntityFrameworkCore.Storage.Json;
@@ -32,7 +33,7 @@ internal sealed class TypeMappings(
         JsonCharReaderWriter.Instance,
         JsonByteArrayReaderWriter.Instance,
         JsonGuidReaderWriter.Instance,
-        JsonDateTimeReaderWriter.Instance,
+        ClockTimes.Instance,
         JsonDateTimeOffsetReaderWriter.Instance,
         JsonDateOnlyReaderWriter.Instance,
         JsonTimeOnlyReaderWriter.Instance,
@@ -63,6 +64,21 @@ internal sealed class TypeMappings(
             value is bool || Model.Values.IsNumber(value) && value is not char
                 ? Convert.ToString(value, CultureInfo.InvariantCulture)!
                 : $"'{(value as string ?? Encoding.UTF8.GetString(StoredJson.Write(value)).Trim('"')).Replace("'", "''", StringComparison.Ordinal)}'";
+    }
+
+    /// <summary>Stores a local time in a document without its offset, as a column does. Another server would read another time.</summary>
+    private sealed class ClockTimes : JsonValueReaderWriter<DateTime>
+    {
+        public static ClockTimes Instance { get; } = new();
+
+        public override Expression ConstructorExpression =>
+            Expression.Property(null, typeof(ClockTimes), nameof(Instance));
+
+        public override DateTime FromJsonTyped(ref Utf8JsonReaderManager manager, object? existingObject = null) =>
+            manager.CurrentReader.GetDateTime();
+
+        public override void ToJsonTyped(Utf8JsonWriter writer, DateTime value) =>
+            writer.WriteStringValue(value.Kind == DateTimeKind.Local ? new(value.Ticks) : value);
     }
 
     /// <summary>The mapping of a column that holds an owned or complex type as JSON. A query has it as text.</summary>

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Loom.EntityFrameworkCore.Model;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Loom.EntityFrameworkCore.Tables;
 
@@ -50,7 +51,7 @@ internal sealed partial record ColumnDefault(DefaultKind Kind)
 
         if (column.DefaultValueSql is { } sql)
         {
-            return Parse(sql, type, column.Table.Model.Model);
+            return Parse(sql, column.StoreTypeMapping, column.Table.Model.Model);
         }
 
         if (column.TryGetDefaultValue(out object? constant))
@@ -67,8 +68,9 @@ internal sealed partial record ColumnDefault(DefaultKind Kind)
     }
 
     /// <summary>Parses the text of <c>HasDefaultValueSql</c>, as it is written for PostgreSQL, SQL Server or SQLite.</summary>
-    public static ColumnDefault Parse(string sql, Type type, IModel model)
+    public static ColumnDefault Parse(string sql, RelationalTypeMapping mapping, IModel model)
     {
+        Type type = Values.StoredTypeOf(mapping);
         string text = sql.Trim();
         while (text is ['(', .., ')'])
         {
@@ -77,10 +79,12 @@ internal sealed partial record ColumnDefault(DefaultKind Kind)
 
         if (NextValue().Match(text) is { Success: true } next)
         {
-            string name = next.Groups["name"].Value.Split('.')[^1].Trim('"', '[', ']');
+            string[] path = Array.ConvertAll(next.Groups["name"].Value.Split('.'), one => one.Trim('"', '[', ']'));
+            string? schema = path is [.., var last, _] ? last : model.GetDefaultSchema();
             ISequence? sequence = model
                 .GetSequences()
-                .FirstOrDefault(one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+                .Where(one => one.Name.Equals(path[^1], StringComparison.OrdinalIgnoreCase))
+                .MaxBy(one => string.Equals(one.Schema, schema, StringComparison.OrdinalIgnoreCase));
             return new(sequence is not null && IsInteger(type) ? DefaultKind.Counter : DefaultKind.Unsupported)
             {
                 Sequence = sequence,
@@ -88,6 +92,13 @@ internal sealed partial record ColumnDefault(DefaultKind Kind)
         }
 
         text = Cast().Replace(text, "");
+        if (mapping.ElementTypeMapping is not null)
+        {
+            return EmptyList().IsMatch(text)
+                ? new(DefaultKind.Constant) { Constant = "[]" }
+                : new(DefaultKind.Unsupported);
+        }
+
         DefaultKind kind =
             Now().IsMatch(text)
             && (type == typeof(DateTime) || type == typeof(DateTimeOffset) || type == typeof(DateOnly))
@@ -184,7 +195,10 @@ internal sealed partial record ColumnDefault(DefaultKind Kind)
     )]
     private static partial Regex NextValue();
 
-    [GeneratedRegex(@"::[a-z0-9_ ]+$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"^(N?'(\{\}|\[\])'|array\[\])$", RegexOptions.IgnoreCase)]
+    private static partial Regex EmptyList();
+
+    [GeneratedRegex(@"::[a-z0-9_ ]+(\[\])?$", RegexOptions.IgnoreCase)]
     private static partial Regex Cast();
 
     [GeneratedRegex(

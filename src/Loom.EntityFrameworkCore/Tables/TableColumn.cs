@@ -49,6 +49,13 @@ internal sealed class TableColumn
 
     public bool IsNullable => Source.IsNullable;
 
+    /// <summary>The base type whose subclasses it tells apart, or null if it is no discriminator.</summary>
+    public IEntityType? HierarchyOfDiscriminator =>
+        Source.PropertyMappings is [{ Property: { DeclaringType: IEntityType root } property }, ..]
+        && root.FindDiscriminatorProperty() == property
+            ? root
+            : null;
+
     public ColumnLimits Limits { get; }
 
     public ColumnDefault Default { get; }
@@ -96,6 +103,17 @@ internal sealed class TableColumn
         if (IsNullable)
         {
             return null;
+        }
+
+        // The rows from before the first subclass are of the base class.
+        if (HierarchyOfDiscriminator?.GetDiscriminatorValue() is { } ofRoot)
+        {
+            return Values.ToStored(Source.StoreTypeMapping, ofRoot);
+        }
+
+        if (Source.StoreTypeMapping.ClrType is { IsEnum: true } named)
+        {
+            return Values.ToStored(Source.StoreTypeMapping, Enum.ToObject(named, 0));
         }
 
         if (IsJson)

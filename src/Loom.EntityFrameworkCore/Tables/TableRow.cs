@@ -57,6 +57,9 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
         return new(table, id, buffer.WrittenSpan.ToArray(), Uncommitted);
     }
 
+    /// <summary>Returns whether the row stores a column, which it does not if it is older than that.</summary>
+    public bool Has(TableColumn column) => TryFind(column, out _);
+
     public object?[] ValuesOf(TableColumn[] columns) => Array.ConvertAll(columns, column => this[column]);
 
     /// <summary>Returns the row with some columns changed. All other members stay, also those that this model lacks.</summary>

@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Core.Model;
+using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
 
@@ -44,7 +45,7 @@ internal static class CommitWrites
                     byte[] key = workspace.Stored.Database.KeyOf(changes.Table.Key, id.Span);
                     writes.Add(
                         change.Row is { } row
-                            ? new PutOperation(key, row.Json) { RequiredIndexes = required }
+                            ? new PutOperation(key, Indexable(row).Json) { RequiredIndexes = required }
                             : new DeleteOperation(KeyRange.Single(key))
                     );
                 }
@@ -52,6 +53,17 @@ internal static class CommitWrites
         }
 
         return writes;
+    }
+
+    /// <summary>The store would reject such a row too, but as a request that is too large.</summary>
+    private static TableRow Indexable(TableRow row)
+    {
+        const int MaxPositionBytes = OperationLimits.MaxKeyBytes - 1024;
+        return
+            row.Json.Length > MaxPositionBytes / 16
+            && row.Table.Indexes.FirstOrDefault(index => index.PositionOf(row)?.Length > MaxPositionBytes) is { } full
+            ? throw DbErrors.TooLongForIndex(row.Table.ToString(), full.Name)
+            : row;
     }
 
     /// <summary>Returns one operation for rows that are all deleted, and have no other between them. That keeps a commit small.</summary>

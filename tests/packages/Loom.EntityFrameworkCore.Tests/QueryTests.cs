@@ -35,6 +35,9 @@ public sealed class QueryTests : ShopTests
         ("Seek Orders AS o by the index IX_Orders_CustomerId (CustomerId), for each outer row", db =>
             db.Orders.Where(one => one.Customer!.Email == "x")
         ),
+        ("Seek Orders AS o by the index IX_Orders_CustomerId (CustomerId), for each outer row", db =>
+            db.Orders.Where(one => one.Customer!.Name == "not indexed")
+        ),
         ("Seek Orders AS o0 by the index IX_Orders_Number (Number), for each outer row", db =>
             db.Orders.Where(one => db.Orders.Any(other => other.Number == one.Number))
         ),

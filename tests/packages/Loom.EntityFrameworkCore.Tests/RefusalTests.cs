@@ -26,6 +26,10 @@ public sealed class RefusalTests : ShopTests
         ("Use HasDefaultValue", entity => entity.Property(one => one.Stock).HasDefaultValueSql("random()")),
         ("Remove UseCollation", entity => entity.Property(one => one.Name).UseCollation("und-x-icu")),
         ("Remove HasColumnType", entity => entity.Property(one => one.Name).HasColumnType("citext")),
+        ("needs a trigger", entity => entity.Property(one => one.Stock).ValueGeneratedOnAddOrUpdate()),
+        ("several tables", entity =>
+            entity.SplitToTable("Extra", part => part.Property(one => one.Stock)).HasIndex("Name", "Stock").IsUnique()
+        ),
         ("row version", entity => entity.Property(one => one.Price).IsRowVersion()),
         ("column of its own", entity => entity.HasIndex(one => one.Tags).IsUnique()),
         ("bool column", entity => entity.HasIndex(one => one.Name).IsUnique().HasFilter("lower(\"Name\") = 'a'")),

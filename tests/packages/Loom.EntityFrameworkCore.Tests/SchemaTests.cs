@@ -80,8 +80,11 @@ public sealed class SchemaTests : ShopTests
         DbContext otherDefault = Release(note => Titled(note).Property<int>("Stars").HasDefaultValue(4));
         Assert.That(
             (await FailureOfAsync(() => otherDefault.Database.MigrateAsync())).Message,
-            Does.Contain("read it as 3")
+            Does.Contain("2 rows of Notes").And.Contain("Set Stars in all rows")
         );
+        await Notes(next)
+            .ExecuteUpdateInStepsAsync(set => set.SetProperty(one => (int)one["Stars"]!, one => (int)one["Stars"]!));
+        Assert.That(await Notes(otherDefault).SumAsync(one => (int)one["Stars"]!), Is.EqualTo(11));
     }
 
     [Test]
@@ -104,13 +107,15 @@ public sealed class SchemaTests : ShopTests
             new Product { Id = 4, Name = "D" }
         );
 
+        Assert.That(await second.Database.GetPendingMigrationsAsync(), Is.Not.Empty);
         await second.Database.MigrateAsync();
         await second.Database.MigrateAsync();
 
         Assert.That(await second.Set<Product>().Select(one => one.Name).ToListAsync(), Is.EqualTo(["A", "mine", "D"]));
         Assert.That(await second.Database.GetPendingMigrationsAsync(), Is.Empty);
 
-        DbContext Seeded(params Product[] seeds) => OpenModel(model => model.Entity<Product>().HasData(seeds));
+        DbContext Seeded(params Product[] seeds) =>
+            OpenModel(model => model.HasRemovedTables("Notes").Entity<Product>().HasData(seeds));
     }
 
     [Test]
@@ -175,7 +180,7 @@ public sealed class SchemaTests : ShopTests
     {
         DbContext db = OpenModel(model =>
         {
-            model.HasSequence<int>("numbers").StartsAt(1000).IncrementsBy(5);
+            model.HasRemovedTables("Notes").HasSequence<int>("numbers").StartsAt(1000).IncrementsBy(5);
             model.Entity<Product>().Property(one => one.Stock).HasDefaultValueSql("nextval('\"numbers\"')");
         });
         db.AddRange(new Product(), new Product());

@@ -1,0 +1,55 @@
+using System.Text;
+using Loom.Core.Model;
+using Loom.Core.Shapes;
+using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
+using Microsoft.EntityFrameworkCore;
+
+namespace Loom.EntityFrameworkCore.Schema;
+
+/// <summary>Finds the tables that a context may have renamed. It would otherwise start with empty ones, without an error.</summary>
+internal static class LostTables
+{
+    /// <summary>The annotation of a model with the names of the tables that it has given up.</summary>
+    public const string RemovedTables = "Loom:RemovedTables";
+
+    /// <summary>Returns a reason for each table with rows that this context class has used, and that its model lacks.</summary>
+    public static IEnumerable<string> Refusals(LoomDatabase database, DbContext context, Table[] newTables)
+    {
+        HashSet<string> accounted =
+        [
+            .. Table.AllOf(context.Model).Select(table => table.Name),
+            .. (context.Model[RemovedTables] as string)?.Split('\n') ?? [],
+        ];
+        foreach (KeyValue shape in database.Store.Range(StoredShape.Query(database.Keys)).KeyValues)
+        {
+            MapKeys map = new(shape.Key);
+            string name = Encoding.UTF8.GetString(map.Name.Span)[(database.Name.Length + 1)..];
+
+            // One class may have a model for each tenant, each with a schema of its own.
+            string? schema = name.Contains('.', StringComparison.Ordinal) ? name[..name.LastIndexOf('.')] : null;
+            Table? added = Array.Find(newTables, table =>
+                table.Source.Schema == schema || table.Source.Schema is null || schema is null
+            );
+            if (
+                added is not null
+                && !accounted.Contains(name)
+                && MapShape.Read(shape.Value.Span)?.Table?.Contexts?.Contains(context.GetType().Name) == true
+                && database
+                    .Store.Range(
+                        new RangeQuery(map.Records)
+                        {
+                            Limit = 1,
+                            KeysOnly = true,
+                            SkipsCount = true,
+                        }
+                    )
+                    .KeyValues.Count > 0
+            )
+            {
+                string arguments = schema is null ? $"\"{name}\"" : $"\"{name[(schema.Length + 1)..]}\", \"{schema}\"";
+                yield return $"The model loses the table {name} and gains {added.Name}. If that is a rename, keep the stored name with ToTable({arguments}), which the join table of a many-to-many relationship gets in UsingEntity. If {name} is no longer needed, say so with modelBuilder.HasRemovedTables(\"{name}\").";
+            }
+        }
+    }
+}

@@ -1,0 +1,226 @@
+using Loom.EntityFrameworkCore.Tests.Support;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Metadata.Builders;
+using NUnit.Framework;
+
+namespace Loom.EntityFrameworkCore.Tests;
+
+/// <summary>Goal: a second release that moves or renames stored data stops, and the advice of its error works.</summary>
+public sealed class ModelChangeTests : ShopTests
+{
+    private static readonly (string Advice, Action<ModelBuilder> Change)[] Moves =
+    [
+        ("ToTable(\"Pets\")", model => model.Entity<Pet>().ToTable("Animals")),
+        ("ToTable(\"Pets\")", model => model.HasDefaultSchema("zoo")),
+        ("HasJsonPropertyName", model => Home(model).Property(one => one.City).HasJsonPropertyName("Town")),
+        ("Home.Floor is stored as Int32", model => Home(model).Property(one => one.Floor).HasConversion<string>()),
+        ("Marks[] is stored as Int32", model =>
+            model.Entity<Pet>().PrimitiveCollection(one => one.Marks).ElementType().HasConversion<string>()
+        ),
+        ("HasDiscriminator().HasValue", model =>
+            model.Entity<Pet>().HasDiscriminator<string>("Discriminator").HasValue<Dog>("Hound")
+        ),
+    ];
+
+    private static readonly (string Advice, Action<ModelBuilder> Change)[] Splits =
+    [
+        ("Remove SplitToTable", model =>
+            model.Entity<Product>().SplitToTable("Extra", part => part.Property(one => one.Stock))
+        ),
+        ("Loom moves no values", model =>
+            model.Entity<Product>().SplitToTable("Extra", part => part.Property(one => one.Stock))
+        ),
+    ];
+
+    public enum Mood
+    {
+        Calm,
+        Wild,
+    }
+
+    [TestCaseSource(nameof(Moves))]
+    public async Task A_rename_or_a_new_type_stops_the_release((string Advice, Action<ModelBuilder> Change) one)
+    {
+        await AddAsync(Zoo(_ => { }), new Dog { Home = new() { City = "Bern" } });
+
+        Assert.That(
+            (await FailureOfAsync(() => Zoo(one.Change).Set<Pet>().CountAsync())).Message,
+            Does.Contain(one.Advice)
+        );
+        Assert.That((await Zoo(_ => { }).Set<Dog>().SingleAsync()).Home.City, Is.EqualTo("Bern"));
+    }
+
+    [TestCaseSource(nameof(Splits))]
+    public async Task Columns_cannot_move_to_another_table((string Advice, Action<ModelBuilder> Change) one)
+    {
+        await AddAsync(OpenModel(model => model.Entity<Product>()), new Product());
+
+        Assert.That(
+            (await FailureOfAsync(() => OpenModel(one.Change).Database.MigrateAsync())).Message,
+            Does.Contain(one.Advice)
+        );
+    }
+
+    [Test]
+    public async Task A_model_can_declare_that_a_table_or_a_part_of_a_document_is_gone()
+    {
+        await AddAsync(Zoo(_ => { }), new Dog());
+
+        DbContext otherTable = Zoo(model => model.HasRemovedTables("Pets").Entity<Pet>().ToTable("Animals"));
+        DbContext otherPart = Zoo(model =>
+        {
+            model.Entity<Pet>().HasRemovedColumns("Home.City");
+            Home(model).Property(one => one.City).HasJsonPropertyName("Town");
+        });
+
+        Assert.That(await otherTable.Set<Pet>().CountAsync(), Is.Zero);
+        Assert.That(await otherPart.Set<Pet>().CountAsync(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task Old_rows_are_of_the_base_class_and_have_the_first_value_of_an_enum()
+    {
+        await AddAsync(
+            OpenModel(model => model.Entity<Pet>().ToTable("Pets").Ignore(one => one.Home).Ignore(one => one.Mood)),
+            new Pet()
+        );
+
+        DbContext next = Zoo(model => model.Entity<Pet>().Property(one => one.Mood).HasConversion<string>());
+
+        Assert.That(await next.Set<Pet>().SingleAsync(one => one.Mood == Mood.Calm), Is.TypeOf<Pet>());
+    }
+
+    [Test]
+    public async Task A_column_becomes_required_whenever_no_row_lacks_it()
+    {
+        await AddAsync(OpenModel(model => model.Entity<Product>()), new Product());
+        await FillAsync("a");
+        await Noted(isRequired: true).Database.MigrateAsync();
+
+        await FillAsync(null);
+
+        Assert.That(
+            (await FailureOfAsync(() => Noted(isRequired: true).Database.MigrateAsync())).Message,
+            Does.Contain("Note is required")
+        );
+
+        DbContext Noted(bool isRequired) =>
+            OpenModel(model => model.Entity<Product>().Property<string>("Note").IsRequired(isRequired));
+
+        Task FillAsync(string? note) =>
+            Noted(isRequired: false)
+                .Set<Product>()
+                .ExecuteUpdateAsync(set => set.SetProperty(one => EF.Property<string?>(one, "Note"), note));
+    }
+
+    [Test]
+    public async Task A_new_required_foreign_key_can_refer_to_a_new_seed()
+    {
+        await AddAsync(OpenModel(model => model.Entity<Product>()), new Product());
+
+        DbContext next = OpenModel(model =>
+        {
+            model.Entity<Account>().HasData(new Account { Id = "main" });
+            model.Entity<Product>().Property<string>("AccountId").IsRequired().HasDefaultValue("main");
+            model.Entity<Product>().HasOne<Account>().WithMany().HasForeignKey("AccountId");
+        });
+
+        Assert.That(
+            await next.Set<Product>()
+                .Join(
+                    next.Set<Account>(),
+                    one => EF.Property<string>(one, "AccountId"),
+                    one => one.Id,
+                    (_, account) => account.Id
+                )
+                .SingleAsync(),
+            Is.EqualTo("main")
+        );
+    }
+
+    [Test]
+    public async Task A_new_seed_must_not_have_the_key_of_another_row()
+    {
+        await AddAsync(OpenModel(model => model.Entity<Product>()), new Product { Name = "mine" });
+
+        Assert.That(
+            (await FailureOfAsync(() => Seeded(1).Database.MigrateAsync())).Message,
+            Does.Contain("a negative one")
+        );
+        Assert.That(await Seeded(-1).Set<Product>().CountAsync(), Is.EqualTo(2));
+
+        DbContext Seeded(int id) => OpenModel(model => model.Entity<Product>().HasData(new Product { Id = id }));
+    }
+
+    [Test]
+    public async Task A_rejected_release_leaves_none_of_its_unique_indexes()
+    {
+        DbContext old = OpenModel(model => model.Entity<Product>());
+        await AddAsync(old, new Product { Stock = 1 }, new Product { Stock = 2 });
+        DbContext next = OpenModel(model =>
+        {
+            model.Entity<Product>().HasIndex(one => one.Name).IsUnique();
+            model.Entity<Product>().HasIndex(one => one.Stock).IsUnique();
+        });
+
+        Assert.That(
+            await StateOfAsync(() => next.Database.MigrateAsync()),
+            Is.EqualTo(LoomSqlStates.InvalidTableDefinition)
+        );
+        await AddAsync(old, new Product { Stock = 1 });
+    }
+
+    [Test]
+    public async Task Sequences_are_apart_by_schema_and_repeat_no_number_with_another_increment()
+    {
+        await AddAsync(Numbered(10), new Product(), new Product());
+        DbContext next = Numbered(1);
+        await AddAsync(next, new Product(), new Product());
+
+        Assert.That(await next.Set<Product>().Select(one => one.Stock).ToListAsync(), Is.EqualTo([100, 110, 120, 121]));
+        Assert.That(await next.Set<Product>().Select(one => one.Id).ToListAsync(), Is.EqualTo([500, 501, 502, 503]));
+
+        DbContext Numbered(int increment) =>
+            OpenModel(model =>
+            {
+                model.HasSequence<int>("no", "a").StartsAt(100).IncrementsBy(increment);
+                model.HasSequence<int>("no", "b").StartsAt(500);
+                model.Entity<Product>().Property(one => one.Stock).HasDefaultValueSql("nextval('a.no')");
+                model.Entity<Product>().Property(one => one.Id).HasDefaultValueSql("NEXT VALUE FOR [b].[no]");
+            });
+    }
+
+    private static ComplexPropertyBuilder<Address> Home(ModelBuilder model) =>
+        model.Entity<Pet>().ComplexProperty(one => one.Home);
+
+    private static Task<int> AddAsync(DbContext db, params object[] entities)
+    {
+        db.AddRange(entities);
+        return db.SaveChangesAsync();
+    }
+
+    private DbContext Zoo(Action<ModelBuilder> change) =>
+        OpenModel(model =>
+        {
+            model.Entity<Pet>().ToTable("Pets");
+            model.Entity<Dog>();
+            Home(model).ToJson();
+            change(model);
+        });
+
+    public class Pet
+    {
+        public int Id { get; set; }
+        public Address Home { get; set; } = new();
+        public List<int> Marks { get; set; } = [];
+        public Mood Mood { get; set; }
+    }
+
+    public sealed class Dog : Pet;
+
+    public sealed class Address
+    {
+        public string? City { get; set; }
+        public int Floor { get; set; }
+    }
+}
