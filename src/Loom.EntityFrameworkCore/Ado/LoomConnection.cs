@@ -88,7 +88,7 @@ internal sealed class LoomConnection(LoomDatabase database) : DbConnection
 
         IsolationLevel level =
             isolationLevel == IsolationLevel.Unspecified ? IsolationLevel.ReadCommitted : isolationLevel;
-        Session.Transaction = new(database, level);
+        Session.Transaction = new(database, level, new(LimitsOf(seconds: null, default)));
         return new LoomDbTransaction(this, Session.Transaction, level);
     }
 

@@ -5,8 +5,8 @@ namespace Loom.EntityFrameworkCore.Execution;
 /// <summary>The functions of text that .NET lacks, or that could take any amount of memory.</summary>
 internal static class Texts
 {
-    /// <summary>The max length of a text that a query computes. It is more than any commit can hold.</summary>
-    private const int MaxChars = 16 << 20;
+    /// <summary>The max length of a text that a query computes. No meter counts it until an operator keeps it.</summary>
+    private static readonly long MaxChars = Math.Min(16 << 20, QueryMeter.MaxBytesOfAll / 32);
 
     public static void RequireLength(long chars)
     {
@@ -14,7 +14,7 @@ internal static class Texts
         {
             throw new LoomDbException(
                 LoomSqlStates.OutOfMemory,
-                "The statement would compute a text of more than 16 million characters. Nothing was applied. Build that text after AsEnumerable()."
+                $"The statement would compute a text of more than {MaxChars} characters. Nothing was applied. Build that text after AsEnumerable()."
             );
         }
     }

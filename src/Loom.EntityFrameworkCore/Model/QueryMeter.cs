@@ -36,6 +36,9 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
 
     public static long DefaultMaxBytes { get; } = Math.Min(1L << 30, MaxBytesOfAll / 2);
 
+    /// <summary>The memory that it may hold.</summary>
+    public long MaxBytes => limits.MaxBytes;
+
     /// <summary>Whether the statement has gone on for longer than a thread of the pool may.</summary>
     public bool WasLong { get; private set; }
 
@@ -76,7 +79,7 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
                 LoomSqlStates.OutOfMemory,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"The statement needs more than {limits.MaxBytes / 1048576.0:0.#} MiB to sort, group, join or change its rows. Nothing was applied. Narrow it with Where or Take, add an index for its join or its order, or raise the limit with UseLoom(store, loom => loom.MaxQueryBytes(...))."
+                    $"The statement or its transaction needs more than {limits.MaxBytes / 1048576.0:0.#} MiB to sort, group, join or change its rows. Nothing was applied. Narrow it with Where or Take, add an index for its join or its order, or raise the limit with UseLoom(store, loom => loom.MaxQueryBytes(...))."
                 )
             );
         }
@@ -84,6 +87,26 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
         if (held > StepBytes + (reservation?.Bytes ?? 0))
         {
             (reservation ??= new()).Resize(held);
+        }
+    }
+
+    /// <summary>Holds more memory or less, for a holder that continues after a refusal. That changes nothing.</summary>
+    public void Change(long bytes)
+    {
+        if (bytes <= 0)
+        {
+            Release(-bytes);
+            return;
+        }
+
+        try
+        {
+            Hold(bytes);
+        }
+        catch (LoomDbException)
+        {
+            Release(bytes);
+            throw;
         }
     }
 
@@ -153,7 +176,7 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
                 Interlocked.Add(ref bytesOfAll, -more);
                 throw new LoomDbException(
                     LoomSqlStates.OutOfMemory,
-                    "The statements that run in this process hold a quarter of its memory. Nothing was applied. Try again after a moment, or narrow the large queries with Where or Take."
+                    "The statements and transactions of this process hold a quarter of its memory. Nothing was applied. Try again after a moment, or narrow the large queries with Where or Take."
                 );
             }
 

@@ -1,5 +1,6 @@
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
+using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -8,6 +9,8 @@ namespace Loom.EntityFrameworkCore.Services;
 /// <summary>What <c>UseLoom</c> has set. None of it changes EF Core's services, so all databases share those.</summary>
 internal sealed class LoomOptionsExtension : RelationalOptionsExtension
 {
+    private ParameterTranslationMode? chosenMode;
+
     public LoomOptionsExtension() { }
 
     private LoomOptionsExtension(LoomOptionsExtension other)
@@ -15,11 +18,16 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension
     {
         Database = other.Database;
         MaxQueryBytes = other.MaxQueryBytes;
+        chosenMode = other.chosenMode;
     }
 
     public LoomDatabase? Database { get; private set; }
 
     public long MaxQueryBytes { get; private set; } = QueryMeter.DefaultMaxBytes;
+
+    /// <summary>With a parameter for each element, EF Core would build and keep a plan for each length of a list.</summary>
+    public override ParameterTranslationMode ParameterizedCollectionMode =>
+        chosenMode ?? ParameterTranslationMode.Parameter;
 
     public override DbContextOptionsExtensionInfo Info => field ??= new Description(this);
 
@@ -31,6 +39,10 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension
     }
 
     public LoomOptionsExtension WithMaxQueryBytes(long bytes) => new(this) { MaxQueryBytes = bytes };
+
+    public override RelationalOptionsExtension WithUseParameterizedCollectionMode(
+        ParameterTranslationMode parameterizedCollectionMode
+    ) => new LoomOptionsExtension(this) { chosenMode = parameterizedCollectionMode };
 
     public override void ApplyServices(IServiceCollection services) => ProviderServices.AddTo(services);
 

@@ -34,6 +34,7 @@ internal static class ProviderServices
             .TryAdd<IRelationalSqlTranslatingExpressionVisitorFactory, ScalarTranslator.Factory>()
             .TryAdd<IQueryableMethodTranslatingExpressionVisitorFactory, QueryTranslator.Factory>()
             .TryAdd<IQueryTranslationPostprocessorFactory, ListParameters.Factory>()
+            .TryAdd<IRelationalParameterBasedSqlProcessorFactory, ListNulls.Factory>()
             .TryAdd<IQuerySqlGeneratorFactory, PlanGenerator.Factory>()
             .TryAdd<IDatabase, Saver>()
             .TryAdd<IModificationCommandFactory, Commands>()

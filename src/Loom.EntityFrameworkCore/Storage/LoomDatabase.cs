@@ -41,7 +41,7 @@ internal sealed class LoomDatabase
         if (store is not LoomStore replica)
         {
             throw new ArgumentException(
-                "EF Core runs its queries on a replica in this process, and a LoomClient has none. Call AddLoom instead of AddLoomClient. A server that should not vote can be an observer (LoomOptions.Observer).",
+                "EF Core runs its queries on a replica in this process, and a LoomClient has none. Call AddLoom instead of AddLoomClient. A server that should not vote can be an observer, which sets LoomOptions.Seeds.",
                 nameof(store)
             );
         }

@@ -1,5 +1,6 @@
 using Loom.Core.Model;
 using Loom.Core.Transactions;
+using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Tables;
 
 namespace Loom.EntityFrameworkCore.Storage;
@@ -9,7 +10,8 @@ namespace Loom.EntityFrameworkCore.Storage;
 /// A commit holds only so many conditions. So where there are many of one kind, neighbors are merged into ranges. That is
 /// always safe, and costs a retry if another writer changes a row between them.
 /// </remarks>
-internal sealed class ReadLog
+/// <param name="memory">Is charged for the notes, if they outlive their statement.</param>
+internal sealed class ReadLog(QueryMeter? memory = null)
 {
     /// <summary>The number of ranges that replace many conditions of one kind.</summary>
     public const int MergedRanges = 32;
@@ -21,6 +23,11 @@ internal sealed class ReadLog
 
     /// <summary>The max number of notes of one kind. A read of more relies on the whole table.</summary>
     private const int MaxNotes = 2 * OperationLimits.MaxOperations;
+
+    /// <summary>The same for the reads of a transaction, which many may hold for long.</summary>
+    private const int MaxLastingNotes = 5000;
+
+    private const int NoteBytes = 400;
 
     private readonly Dictionary<(TableIndex Index, Kind Kind), HashSet<Note>> notes = [];
     private readonly HashSet<Table> wholeTables = [];
@@ -169,13 +176,14 @@ internal sealed class ReadLog
             notes[(index, kind)] = all = [];
         }
 
-        if (all.Count < MaxNotes)
-        {
-            all.Add(note);
-        }
-        else
+        if (all.Count >= (memory is null ? MaxNotes : MaxLastingNotes))
         {
             wholeTables.Add(index.Table);
+        }
+        else if (!all.Contains(note))
+        {
+            memory?.Change(NoteBytes);
+            all.Add(note);
         }
     }
 

@@ -80,6 +80,8 @@ internal sealed class Snapshot(
                 yield break;
             }
 
+            using Holding memory = new(meter);
+            memory.Add(page.KeyValues.Sum(static pair => (long)pair.Value.Length));
             PositionRange seen = range;
             if (page is { HasMore: true, KeyValues: [.., var last] })
             {
@@ -132,7 +134,13 @@ internal sealed class Snapshot(
             try
             {
                 meter.Tick();
-                return Read(Shortened(query) with { Limit = limit, MaxBytes = limit > 1 ? MaxPageBytes : 0 });
+                return Read(
+                    Shortened(query) with
+                    {
+                        Limit = limit,
+                        MaxBytes = limit > 1 ? (int)Math.Min(MaxPageBytes, meter.MaxBytes / 16) : 0,
+                    }
+                );
             }
             catch (LoomException refusal) when (refusal.Code == LoomErrorCode.ResponseTooLarge)
             {

@@ -30,18 +30,24 @@ internal static class JsonPaths
     }
 
     /// <summary>Returns the elements of an array. Any other value has none.</summary>
-    public static List<Scalar> Elements(in Scalar array)
+    public static IEnumerable<Scalar> Elements(Scalar array)
     {
-        List<Scalar> elements = [];
-        if (array.Bytes is [(byte)'[', ..])
+        for (int position = 0; array.Bytes is [(byte)'[', ..] && Next(ref position) is { } element; )
         {
-            for (JsonItems items = new(array); items.MoveNext(); )
-            {
-                elements.Add(items.Current.ValueIn(array));
-            }
+            yield return element;
         }
 
-        return elements;
+        Scalar? Next(ref int position)
+        {
+            JsonItems items = new(array, position);
+            if (!items.MoveNext())
+            {
+                return null;
+            }
+
+            position = items.Position;
+            return items.Current.ValueIn(array);
+        }
     }
 
     /// <summary>Converts a part of a document to the value with which a query computes.</summary>

@@ -13,6 +13,9 @@ namespace Loom.EntityFrameworkCore.Transactions;
 /// <param name="Maps">The maps that it writes, whose shapes and indexes the commit checks.</param>
 internal sealed record AddedWrites(Transaction Built, IReadOnlyCollection<MapIndexes> Maps)
 {
+    /// <summary>About the size of its writes.</summary>
+    public long Bytes { get; } = SizeOf(Built);
+
     public static async Task<AddedWrites> RunAsync(
         LoomDatabase database,
         Action<LoomTransaction> function,
@@ -39,4 +42,16 @@ internal sealed record AddedWrites(Transaction Built, IReadOnlyCollection<MapInd
                 "The function of SaveChanges cannot put a record with a time to live. Nothing was applied. Put it after SaveChanges, or enqueue a job that does."
             );
     }
+
+    private static long SizeOf(Transaction transaction) =>
+        transaction
+            .Success.Concat(transaction.Failure)
+            .Sum(write =>
+                write switch
+                {
+                    PutOperation put => put.Key.Length + put.Value.Length,
+                    NestedOperation nested => SizeOf(nested.Transaction),
+                    _ => 16,
+                }
+            );
 }

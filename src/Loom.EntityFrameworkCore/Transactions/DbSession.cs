@@ -109,7 +109,7 @@ internal sealed class DbSession(LoomDatabase database)
         catch (LocksNeededException)
         {
             // It waits in line, as a transaction of one statement.
-            OpenTransaction own = new(database, IsolationLevel.ReadCommitted);
+            OpenTransaction own = new(database, IsolationLevel.ReadCommitted, new(limits));
             try
             {
                 int count = await own.WriteAsync(statement, added, limits).ConfigureAwait(false);

@@ -15,7 +15,10 @@ namespace Loom.EntityFrameworkCore.Transactions;
 /// </remarks>
 internal sealed class HeldLocks(LoomDatabase database)
 {
-    /// <summary>How long a wait lasts before each search for a deadlock, as in PostgreSQL.</summary>
+    /// <summary>The max number of entries ahead of a waiter. Each waiter reads them all, so their cost is quadratic.</summary>
+    private const int MaxAhead = 2000;
+
+    /// <summary>How long a wait lasts before the first search for a deadlock, as in PostgreSQL. Each later pause is twice as long.</summary>
     private static readonly TimeSpan DeadlockTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a rollback waits until its locks are gone. Without a quorum it must still return.</summary>
@@ -224,12 +227,22 @@ internal sealed class HeldLocks(LoomDatabase database)
 
     private async Task WaitAsync(RowLockEntry entry, Table table, long startedAt, CommandLimits limits)
     {
+        TimeSpan untilSearch = DeadlockTimeout;
         while (
             Look(RowLockEntry.RangesOf(database, [entry.Lock]), out Revision seen).Before(entry).ToList()
                 is [_, ..] before
         )
         {
-            if (Stopwatch.GetElapsedTime(startedAt) > limits.Timeout)
+            if (entry.Lock.Id != RowLock.Whole && before.Count > MaxAhead)
+            {
+                throw new LoomDbException(
+                    LoomSqlStates.LockNotAvailable,
+                    $"More than {MaxAhead} transactions wait for one row of {table}. Nothing was applied. Try again later. A write outside of a transaction needs no lock."
+                );
+            }
+
+            TimeSpan left = limits.Timeout - Stopwatch.GetElapsedTime(startedAt);
+            if (left <= TimeSpan.Zero)
             {
                 throw new LoomDbException(
                     LoomSqlStates.LockNotAvailable,
@@ -241,7 +254,7 @@ internal sealed class HeldLocks(LoomDatabase database)
             }
 
             using CancellationTokenSource pause = CancellationTokenSource.CreateLinkedTokenSource(limits.Token);
-            pause.CancelAfter(DeadlockTimeout);
+            pause.CancelAfter(untilSearch < left ? untilSearch : left);
             try
             {
                 // The youngest leaves last, so each release wakes only the next in line.
@@ -251,7 +264,9 @@ internal sealed class HeldLocks(LoomDatabase database)
             }
             catch (OperationCanceledException) when (!limits.Token.IsCancellationRequested)
             {
-                if (Look([RowLockEntry.AllOf(database)], out _).ClosesCycle(owner))
+                // A transaction that holds nothing else keeps nobody waiting who was there before it.
+                untilSearch *= 2;
+                if (held.Count > 1 && Look([RowLockEntry.AllOf(database)], out _).ClosesCycle(owner))
                 {
                     throw new LoomDbException(
                         LoomSqlStates.DeadlockDetected,

@@ -7,6 +7,10 @@ internal sealed class LockTable(IReadOnlyCollection<RowLockEntry> entries)
 {
     private readonly ILookup<RowLock, RowLockEntry> byLock = entries.ToLookup(one => one.Lock);
     private readonly ILookup<string, RowLockEntry> bySpace = entries.ToLookup(one => one.Lock.Space);
+    private readonly ILookup<(string, RowLock), long> ofOwner = entries.ToLookup(
+        one => (one.Owner, one.Lock),
+        one => one.Revision
+    );
 
     public IEnumerable<RowLockEntry> Overlapping(RowLock wanted) =>
         wanted.Id == RowLock.Whole
@@ -18,9 +22,7 @@ internal sealed class LockTable(IReadOnlyCollection<RowLockEntry> entries)
     public IEnumerable<RowLockEntry> Before(RowLockEntry entry) =>
         Overlapping(entry.Lock)
             .Where(other =>
-                other.Owner != entry.Owner
-                && other.Revision < entry.Revision
-                && !Overlapping(other.Lock).Any(own => own.Owner == entry.Owner && own.Revision < other.Revision)
+                other.Owner != entry.Owner && other.Revision < entry.Revision && !IsAhead(entry.Owner, other)
             );
 
     /// <summary>
@@ -33,6 +35,12 @@ internal sealed class LockTable(IReadOnlyCollection<RowLockEntry> entries)
             .GroupBy(one => one.Owner)
             .ToDictionary(own => own.Key, own => own.GroupBy(one => one.Revision).MaxBy(step => step.Key)!.ToArray());
         if (!newest.TryGetValue(owner, out RowLockEntry[]? first))
+        {
+            return false;
+        }
+
+        // The search is quadratic in the length of a queue. Mostly no earlier waiter is behind this one, so none is needed.
+        if (!entries.Any(other => other.Owner != owner && other.Revision < first[0].Revision && IsAhead(owner, other)))
         {
             return false;
         }
@@ -52,4 +60,12 @@ internal sealed class LockTable(IReadOnlyCollection<RowLockEntry> entries)
 
         return reached.Contains(owner);
     }
+
+    /// <summary>Returns whether a transaction has an older entry that overlaps with another's.</summary>
+    private bool IsAhead(string owner, RowLockEntry other) =>
+        other.Lock.Id == RowLock.Whole
+            ? bySpace[other.Lock.Space].Any(own => own.Owner == owner && own.Revision < other.Revision)
+            : ofOwner[(owner, other.Lock)]
+                .Concat(ofOwner[(owner, other.Lock with { Id = RowLock.Whole })])
+                .Any(revision => revision < other.Revision);
 }

@@ -14,15 +14,21 @@ namespace Loom.EntityFrameworkCore.Transactions;
 /// all statements read one revision, and a write fails if its row has changed since. Serializable also checks each read at
 /// the commit. A statement that fails changes nothing, and the transaction goes on.
 /// </remarks>
-internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel level)
+/// <param name="database">The database.</param>
+/// <param name="level">The isolation level.</param>
+/// <param name="memory">Is charged for what it keeps between its statements. The transaction disposes of it at its end.</param>
+internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel level, QueryMeter memory)
 {
     private const int MaxSavepoints = 10_000;
 
     private readonly HeldLocks locks = new(database);
-    private readonly ReadLog? reads = level == IsolationLevel.Serializable ? new() : null;
+    private readonly ReadLog? reads = level == IsolationLevel.Serializable ? new(memory) : null;
     private readonly List<Savepoint> savepoints = [];
     private Changes changes = Changes.None;
     private ImmutableList<AddedWrites> added = [];
+    private long addedBytes;
+    private long supersededBytes;
+    private long chargedBytes;
     private Revision pinned;
     private TableRow? obstacle;
 
@@ -45,6 +51,10 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
         try
         {
             (Workspace workspace, int count) = await RunPastObstaclesAsync(statement, limits).ConfigureAwait(false);
+
+            // A savepoint keeps the earlier versions of the rows that were written again.
+            long superseded = savepoints.Count == 0 ? 0 : supersededBytes + workspace.SupersededBytes;
+            Charge(workspace.Changes, addedBytes + (more?.Bytes ?? 0), superseded);
             changes = workspace.Changes;
             added = more is null ? added : added.Add(more);
             return count;
@@ -95,12 +105,19 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
     }
 
     /// <summary>Releases the locks that no commit has released.</summary>
-    public Task EndAsync() => locks.ReleaseAsync(0);
+    public Task EndAsync()
+    {
+        savepoints.Clear();
+        changes = Changes.None;
+        added = [];
+        memory.Dispose();
+        return locks.ReleaseAsync(0);
+    }
 
     public void Save(string name) =>
         savepoints.Add(
             savepoints.Count < MaxSavepoints
-                ? new(name, changes, added, locks.Count)
+                ? new(name, changes, added, locks.Count, addedBytes, supersededBytes)
                 : throw new InvalidOperationException(
                     $"The transaction has {MaxSavepoints} savepoints. Nothing was changed. Call ReleaseSavepoint for those that you no longer need."
                 )
@@ -111,6 +128,7 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
     {
         int position = PositionOf(name);
         savepoints.RemoveRange(position + 1, savepoints.Count - position - 1);
+        Charge(savepoints[position].Changes, savepoints[position].AddedBytes, savepoints[position].SupersededBytes);
         changes = savepoints[position].Changes;
         added = savepoints[position].Added;
         return locks.ReleaseAsync(savepoints[position].Locks);
@@ -132,6 +150,20 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
                 LoomSqlStates.LockNotAvailable,
                 "Other transactions have added rows that this one must lock, until the command's timeout. Nothing was applied. Try again."
             );
+
+    /// <summary>Notes what the transaction will hold. If that is too much, it throws, and notes nothing.</summary>
+    private void Charge(Changes rows, long ofAdded, long superseded)
+    {
+        const int BytesBesideRow = 500;
+        if (rows.Bytes + ofAdded > database.Store.Replica.Options.MaxRequestBytes)
+        {
+            throw DbErrors.TooLarge();
+        }
+
+        long total = rows.Bytes + ((long)BytesBesideRow * rows.Count) + ofAdded + superseded;
+        memory.Change(total - chargedBytes);
+        (chargedBytes, addedBytes, supersededBytes) = (total, ofAdded, superseded);
+    }
 
     private int PositionOf(string name) =>
         savepoints.FindLastIndex(one => one.Name == name) is >= 0 and int position
@@ -278,5 +310,12 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
                 .ConfigureAwait(false);
     }
 
-    private sealed record Savepoint(string Name, Changes Changes, ImmutableList<AddedWrites> Added, int Locks);
+    private sealed record Savepoint(
+        string Name,
+        Changes Changes,
+        ImmutableList<AddedWrites> Added,
+        int Locks,
+        long AddedBytes,
+        long SupersededBytes
+    );
 }

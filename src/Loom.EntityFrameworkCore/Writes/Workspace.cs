@@ -34,6 +34,9 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
     /// <summary>The rows that this statement has written, and no earlier one.</summary>
     public List<(Table Table, ReadOnlyMemory<byte> Id)> Written { get; } = [];
 
+    /// <summary>The memory of the uncommitted rows that this statement has replaced.</summary>
+    public long SupersededBytes { get; private set; }
+
     /// <summary>The stored row because of which the statement has failed: a duplicate or a child. Otherwise null.</summary>
     public TableRow? Obstacle { get; private set; }
 
@@ -175,7 +178,11 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
     {
         Table table = (old ?? next)!.Table;
         ReadOnlyMemory<byte> id = (old ?? next)!.Id;
-        if (Changes.Of(table)?.Rows.ContainsKey(id) != true)
+        if (Changes.Of(table)?.Rows.ContainsKey(id) == true)
+        {
+            SupersededBytes += old?.Bytes ?? 0;
+        }
+        else
         {
             Written.Add((table, id));
             Log.NoteRow(table, id, old);

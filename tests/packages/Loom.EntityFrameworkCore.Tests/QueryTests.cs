@@ -11,6 +11,8 @@ public sealed class QueryTests : ShopTests
 {
     private static readonly int[] SomeIds = [1, 2];
 
+    private static readonly string?[] SomeMails = ["a", "b"];
+
     private static readonly (string Plan, Func<ShopDb, IQueryable> Query)[] Plans =
     [
         ("Seek Orders AS o by its key (Id)", db => db.Orders.Where(one => SomeIds.Contains(one.Id))),
@@ -37,6 +39,9 @@ public sealed class QueryTests : ShopTests
         ),
         ("Seek Orders AS o by the index IX_Orders_CustomerId (CustomerId), for each outer row", db =>
             db.Orders.Where(one => one.Customer!.Name == "not indexed")
+        ),
+        ("Seek Customers AS c by the index IX_Customers_Email_all (Email)", db =>
+            db.Customers.Where(one => SomeMails.Contains(one.Email))
         ),
         ("Seek Orders AS o0 by the index IX_Orders_Number (Number), for each outer row", db =>
             db.Orders.Where(one => db.Orders.Any(other => other.Number == one.Number))

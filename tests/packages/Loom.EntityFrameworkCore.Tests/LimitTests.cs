@@ -1,0 +1,139 @@
+using System.Data;
+using Loom.EntityFrameworkCore.Tests.Support;
+using Microsoft.EntityFrameworkCore;
+using NUnit.Framework;
+
+namespace Loom.EntityFrameworkCore.Tests;
+
+/// <summary>Goal: lists, transactions and queues for a row stay within their bounds.</summary>
+public sealed class LimitTests : ShopTests
+{
+    private const int Budget = 256 << 10;
+
+    [Test]
+    public async Task A_long_list_counts_against_the_memory_of_its_query()
+    {
+        await SaveAsync(new Product());
+        int[] ids = [.. Enumerable.Range(1, 20_000)];
+
+        Assert.That(await Open().Products.CountAsync(one => ids.Contains(one.Id)), Is.EqualTo(1));
+        Assert.That(
+            await StateOfAsync(() => Small().Products.CountAsync(one => ids.Contains(one.Id))),
+            Is.EqualTo(LoomSqlStates.OutOfMemory)
+        );
+    }
+
+    [Test]
+    public async Task The_rows_that_savepoints_keep_count_until_the_transaction_rolls_back_to_one()
+    {
+        await SaveAsync(new Product());
+        ShopDb db = Small();
+        await db.Database.BeginTransactionAsync();
+
+        string state = await StateOfAsync(async () =>
+        {
+            for (int i = 0; i < 100; i++)
+            {
+                await db.Database.CurrentTransaction!.CreateSavepointAsync($"s{i}");
+                await RenameAsync(new('x', 10_000));
+            }
+        });
+
+        Assert.That(state, Is.EqualTo(LoomSqlStates.OutOfMemory));
+        await db.Database.CurrentTransaction!.RollbackToSavepointAsync("s0");
+        await RenameAsync("short");
+        await db.Database.CommitTransactionAsync();
+        Assert.That((await db.Products.SingleAsync()).Name, Is.EqualTo("short"));
+
+        Task RenameAsync(string name) => db.Products.ExecuteUpdateAsync(set => set.SetProperty(one => one.Name, name));
+    }
+
+    [Test]
+    public async Task The_reads_of_a_serializable_transaction_count()
+    {
+        await SaveManyAsync(Enumerable.Range(0, 1000).Select(_ => new Product()));
+        ShopDb db = Small();
+        await db.Database.BeginTransactionAsync(IsolationLevel.Serializable);
+
+        Assert.That(
+            await StateOfAsync(() => db.Products.CountAsync(one => one.Name == "")),
+            Is.EqualTo(LoomSqlStates.OutOfMemory)
+        );
+    }
+
+    [Test]
+    public async Task A_transaction_rejects_the_first_added_write_that_its_commit_could_not_hold()
+    {
+        ShopDb db = Open();
+        await db.Database.BeginTransactionAsync();
+        await db.SaveChangesAsync(t => t.Put("a", new string('x', 1_000_000)));
+
+        Assert.That(
+            await StateOfAsync(() => db.SaveChangesAsync(t => t.Put("b", new string('x', 1_000_000)))),
+            Is.EqualTo(LoomSqlStates.ProgramLimitExceeded)
+        );
+        await db.Database.CommitTransactionAsync();
+        Assert.That(await Store.GetAsync<string>("a"), Is.Not.Null);
+    }
+
+    [Test]
+    public async Task A_reader_whose_connection_has_closed_gets_an_error_instead_of_too_few_rows()
+    {
+        await SaveManyAsync(Enumerable.Range(0, 2000).Select(_ => new Product()));
+        ShopDb db = Small();
+        await using IAsyncEnumerator<Product> rows = db
+            .Products.AsNoTracking()
+            .AsAsyncEnumerable()
+            .GetAsyncEnumerator();
+        await rows.MoveNextAsync();
+
+        await db.Database.GetDbConnection().CloseAsync();
+
+        await Assert.ThatAsync(
+            async () =>
+            {
+                while (await rows.MoveNextAsync()) { }
+            },
+            Throws.InvalidOperationException.With.Message.Contain("still had rows")
+        );
+    }
+
+    [Test]
+    [Category(TestSupport.Tier.Slow)]
+    public async Task Hundreds_of_transactions_wait_for_one_row_beyond_the_search_for_deadlocks()
+    {
+        const int Waiters = 300;
+        await SaveManyAsync(Enumerable.Range(0, Waiters + 1).Select(_ => new Product()));
+        ShopDb holder = Open();
+        await holder.Database.BeginTransactionAsync();
+        await AddAsync(holder, 1);
+        Task all = Task.WhenAll(Enumerable.Range(2, Waiters).Select(WaitInLineAsync));
+        await UntilLockEntriesAsync(1 + (2 * Waiters));
+
+        // This wait ends by its timeout, so each other waiter has searched for a deadlock by then.
+        Assert.That(
+            await StateOfAsync(() => AddAsync(Open(loom => loom.CommandTimeout(2)), 1)),
+            Is.EqualTo(LoomSqlStates.LockNotAvailable)
+        );
+        await holder.Database.CommitTransactionAsync();
+
+        await all;
+        Assert.That((await Open().Products.FindAsync(1))!.Stock, Is.EqualTo(Waiters + 1));
+
+        async Task WaitInLineAsync(int own)
+        {
+            ShopDb db = Open(loom => loom.CommandTimeout(300));
+            await db.Database.BeginTransactionAsync();
+            await AddAsync(db, own);
+            await AddAsync(db, 1);
+            await db.Database.CommitTransactionAsync();
+        }
+
+        static Task AddAsync(ShopDb db, int id) =>
+            db
+                .Products.Where(one => one.Id == id)
+                .ExecuteUpdateAsync(set => set.SetProperty(one => one.Stock, one => one.Stock + 1));
+    }
+
+    private ShopDb Small() => Open(loom => loom.MaxQueryBytes(Budget));
+}
