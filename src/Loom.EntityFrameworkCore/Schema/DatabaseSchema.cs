@@ -7,7 +7,6 @@ using Loom.Core.Runtime;
 using Loom.Core.Transactions;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
-using Loom.EntityFrameworkCore.Transactions;
 using Loom.Store.Access;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;

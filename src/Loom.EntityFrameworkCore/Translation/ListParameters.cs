@@ -19,17 +19,22 @@ internal sealed class ListParameters(
                 Name: Functions.Each,
                 Arguments: [SqlParameterExpression { TypeMapping: null } list]
             } table
-        && TryGetInferredTypeMapping(table.Alias, Functions.ValueColumn, out RelationalTypeMapping? element)
             ? table.Update([
                 list.ApplyTypeMapping(
                     RelationalDependencies.TypeMappingSource.FindMapping(
                         list.Type,
                         QueryCompilationContext.Model,
-                        element
+                        ElementMappingOf(table)
                     )
                 ),
             ])
             : base.VisitExtension(expression);
+
+    /// <summary>A list whose elements are compared with nothing gets the usual mapping of their type.</summary>
+    private RelationalTypeMapping? ElementMappingOf(TableValuedFunctionExpression table) =>
+        TryGetInferredTypeMapping(table.Alias, Functions.ValueColumn, out RelationalTypeMapping? element)
+            ? element
+            : null;
 
     internal sealed class Factory(
         QueryTranslationPostprocessorDependencies dependencies,
