@@ -19,7 +19,7 @@ internal sealed record TableShape(string[] Key)
     /// </summary>
     public string[]? Checked { get; init; }
 
-    /// <summary>The form of each value inside its JSON columns, by a path such as <c>Address.City</c> or <c>Tags[]</c>, and each value of its discriminator.</summary>
+    /// <summary>The form of each value inside its JSON columns, by a path such as <c>Address.City</c> or <c>Tags[]</c>, and the classes and the strategy of its hierarchy.</summary>
     public Dictionary<string, string>? Paths { get; init; }
 
     /// <summary>The names of the context classes that have used it. One that lacks it may have renamed it.</summary>

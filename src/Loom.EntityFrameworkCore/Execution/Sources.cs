@@ -1,3 +1,4 @@
+using System.Collections;
 using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Tables;
@@ -76,6 +77,10 @@ internal static class Sources
             JsonPaths
                 .Elements(JsonPaths.Parse(json(run)))
                 .Select(static (value, index) => new ArrayElement(index, value));
+
+    /// <summary>Reads a collection of the application as a table. Each row has a position and an element.</summary>
+    public static Source Items(Eval list) =>
+        run => (((IEnumerable?)list(run))?.Cast<object?>() ?? []).Select(static (item, index) => new[] { index, item });
 
     /// <summary>Returns each row once.</summary>
     public static IEnumerable<object?[]> Distinct(PlanRun run, IEnumerable<object?[]> rows)

@@ -1,6 +1,6 @@
 using System.Linq.Expressions;
+using Loom.EntityFrameworkCore.Model;
 using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
-using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 
 namespace Loom.EntityFrameworkCore.Planning;
 
@@ -9,28 +9,47 @@ internal static class ConvertedValues
 {
     public static void RequireComputable(SqlBinaryExpression binary)
     {
-        bool isProduct = binary.OperatorType is ExpressionType.Multiply or ExpressionType.Divide;
-        if (
-            isProduct
-            || binary.OperatorType
-                is ExpressionType.Add
-                    or ExpressionType.Subtract
-                    or ExpressionType.Modulo
-                    or ExpressionType.And
-                    or ExpressionType.Or
-                    or ExpressionType.ExclusiveOr
-        )
+        (SqlExpression left, SqlExpression right) = (binary.Left, binary.Right);
+        if (binary.Type == typeof(string))
         {
-            RequireNumber(binary.Left);
-            RequireNumber(binary.Right);
+            return;
         }
 
-        // EF Core converts the factor too. With amounts in cents, 10 * 1.1 would be 1100.
-        if (isProduct && IsScaled(binary.Left) && IsScaled(binary.Right))
+        if (binary.Type != typeof(bool))
+        {
+            RequireNumber(left);
+            RequireNumber(right);
+        }
+
+        // With amounts in cents, EF Core converts a factor of 1.1 to 110, and a column of euros not at all.
+        bool isRight = binary.OperatorType switch
+        {
+            _ when !IsScaled(left) && !IsScaled(right) => true,
+            ExpressionType.Multiply => IsScaled(left) != IsScaled(right) && IsScaled(binary),
+            ExpressionType.Divide => !IsScaled(right) && IsScaled(binary),
+            _ => IsScaled(left) == IsScaled(right),
+        };
+        if (!isRight)
         {
             throw Refusal();
         }
     }
+
+    public static void RequireComputable(SqlUnaryExpression unary)
+    {
+        if (unary.OperatorType is ExpressionType.Negate or ExpressionType.Not or ExpressionType.OnesComplement)
+        {
+            RequireNumber(unary.Operand);
+        }
+        else if (unary.OperatorType == ExpressionType.Convert && IsScaled(unary.Operand) && !HasScale(unary))
+        {
+            throw Refusal();
+        }
+    }
+
+    /// <summary>Returns the type to which a cast converts its operand.</summary>
+    public static Type TargetOf(SqlUnaryExpression cast) =>
+        cast.TypeMapping is { } mapping && !HasScale(cast) ? Values.StoredTypeOf(mapping) : cast.Type;
 
     /// <summary>Throws if a number or an enum is stored as something else, such as text.</summary>
     public static void RequireNumber(SqlExpression value)
@@ -45,13 +64,25 @@ internal static class ConvertedValues
         }
     }
 
+    /// <summary>Returns whether a number may be stored as another number. A converter that only casts keeps it.</summary>
     private static bool IsScaled(SqlExpression value) =>
+        value is SqlUnaryExpression { OperatorType: ExpressionType.Convert } cast
+            ? IsScaled(cast.Operand)
+            : HasScale(value);
+
+    /// <summary>EF Core gives a cast the mapping of its neighbor, although the cast converts nothing to that scale.</summary>
+    private static bool HasScale(SqlExpression value) =>
         value.TypeMapping?.Converter is { } converter
         && IsNumeric(converter.ModelClrType)
+        && IsNumeric(converter.ProviderClrType)
         && !Plain(converter.ModelClrType).IsEnum
-        && !(
-            converter.GetType().IsGenericType
-            && converter.GetType().GetGenericTypeDefinition() == typeof(CastingConverter<,>)
+        && !IsCast(converter.ConvertToProviderExpression.Body);
+
+    private static bool IsCast(Expression body) =>
+        body is ParameterExpression
+        || (
+            body is UnaryExpression { NodeType: ExpressionType.Convert or ExpressionType.ConvertChecked } cast
+            && IsCast(cast.Operand)
         );
 
     private static bool IsNumeric(Type type) =>

@@ -101,6 +101,12 @@ internal static class ScalarPlanner
         }
 
         RelationalTypeMapping mapping = expression.TypeMapping!;
+        if (table.Source is TableValuedFunctionExpression { Arguments: [SqlExpression { TypeMapping: ListMapping }] })
+        {
+            int part = expression.Name == Functions.IndexColumn ? 0 : 1;
+            return run => run.Slots[slot] is object?[] item ? Values.ToStored(mapping, item[part]) : null;
+        }
+
         Term name = new(TermKind.Member) { Name = expression.Name };
         return expression.Name switch
         {
@@ -135,7 +141,8 @@ internal static class ScalarPlanner
 
     private static Eval OfUnary(SqlUnaryExpression unary, Eval operand)
     {
-        Type type = unary.TypeMapping is { } mapping ? Values.StoredTypeOf(mapping) : unary.Type;
+        ConvertedValues.RequireComputable(unary);
+        Type type = ConvertedValues.TargetOf(unary);
         return unary.OperatorType switch
         {
             ExpressionType.Equal => run => Values.Box(operand(run) is null),

@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
 using Loom.EntityFrameworkCore.Execution;
 using Loom.EntityFrameworkCore.Tables;
+using Loom.EntityFrameworkCore.Translation;
 using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
 
 namespace Loom.EntityFrameworkCore.Planning;
@@ -143,6 +144,8 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
             SelectExpression select => new(Select(select)),
             SetOperationBase set => new(OfSet(set, Select(set.Source1), Select(set.Source2))),
             ValuesExpression values => OfValues(values),
+            TableValuedFunctionExpression { Arguments: [SqlExpression { TypeMapping: ListMapping } list] } =>
+                Sources.Items(scope.Plan(list)),
             _ => Sources.Elements(
                 scope.Plan((SqlExpression)((TableValuedFunctionExpression)table.Source).Arguments[0])
             ),

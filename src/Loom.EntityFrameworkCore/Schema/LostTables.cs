@@ -14,7 +14,7 @@ internal static class LostTables
     public const string RemovedTables = "Loom:RemovedTables";
 
     /// <summary>Returns a reason for each table with rows that this context class has used, and that its model lacks.</summary>
-    public static IEnumerable<string> Refusals(LoomDatabase database, DbContext context, Table[] newTables)
+    public static IEnumerable<string> Refusals(LoomDatabase database, DbContext context, Table[] grown)
     {
         HashSet<string> accounted =
         [
@@ -28,11 +28,11 @@ internal static class LostTables
 
             // One class may have a model for each tenant, each with a schema of its own.
             string? schema = name.Contains('.', StringComparison.Ordinal) ? name[..name.LastIndexOf('.')] : null;
-            Table? added = Array.Find(newTables, table =>
+            Table[] added = Array.FindAll(grown, table =>
                 table.Source.Schema == schema || table.Source.Schema is null || schema is null
             );
             if (
-                added is not null
+                added.Length > 0
                 && !accounted.Contains(name)
                 && MapShape.Read(shape.Value.Span)?.Table?.Contexts?.Contains(context.GetType().Name) == true
                 && database
@@ -48,7 +48,7 @@ internal static class LostTables
             )
             {
                 string arguments = schema is null ? $"\"{name}\"" : $"\"{name[(schema.Length + 1)..]}\", \"{schema}\"";
-                yield return $"The model loses the table {name} and gains {added.Name}. If that is a rename, keep the stored name with ToTable({arguments}), which the join table of a many-to-many relationship gets in UsingEntity. If {name} is no longer needed, say so with modelBuilder.HasRemovedTables(\"{name}\").";
+                yield return $"The model loses the table {name} and has new tables or columns ({string.Join(", ", added.Take(5).Select(one => one.Name))}). If its data is still needed, keep its mapping, and its name with ToTable({arguments}){(schema is null && context.Model.GetDefaultSchema() is not null ? " and without HasDefaultSchema" : "")}. The join table of a many-to-many relationship gets that in UsingEntity. If {name} is no longer needed, say so with modelBuilder.HasRemovedTables(\"{name}\").";
             }
         }
     }

@@ -23,7 +23,7 @@ internal sealed class ModelDefinition
         this.limits = limits;
         Table[] all = Table.AllOf(context.Model);
         tables = Array.ConvertAll(all, table => new TableDefinition(database, table, context.GetType().Name, limits));
-        seeding = new(all, Seeding.SeedsOf(context));
+        seeding = new(all, SeedRow.AllOf(context));
     }
 
     /// <summary>Returns whether <see cref="ApplyAsync"/> would have nothing to do.</summary>
@@ -45,9 +45,10 @@ internal sealed class ModelDefinition
         await ReadAsync().ConfigureAwait(false);
 
         // A renamed table also breaks the foreign keys to it, and the advice for those would delete good rows.
+        Table[] grown = [.. tables.Where(one => !one.Exists || one.GainsColumns).Select(one => one.Table)];
         Table[] newTables = [.. tables.Where(one => !one.Exists).Select(one => one.Table)];
-        Require(newTables.Length == 0 ? [] : LostTables.Refusals(database, context, newTables));
-        Require(tables.SelectMany(one => one.Refusals(newTables)));
+        Require(grown.Length == 0 ? [] : LostTables.Refusals(database, context, [.. newTables.Union(grown)]));
+        Require(tables.SelectMany(one => one.Refusals(newTables, grown)));
 
         // A new foreign key may refer to a row that the same model brings.
         RowView seeded = await TrySeedsAsync().ConfigureAwait(false);

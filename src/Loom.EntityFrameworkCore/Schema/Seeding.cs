@@ -2,11 +2,6 @@ using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
 using Loom.EntityFrameworkCore.Writes;
-using Microsoft.EntityFrameworkCore;
-using Microsoft.EntityFrameworkCore.Infrastructure;
-using Microsoft.EntityFrameworkCore.Metadata;
-using Microsoft.EntityFrameworkCore.Migrations;
-using Microsoft.EntityFrameworkCore.Migrations.Operations;
 
 namespace Loom.EntityFrameworkCore.Schema;
 
@@ -17,8 +12,7 @@ namespace Loom.EntityFrameworkCore.Schema;
 /// </remarks>
 /// <param name="tables">All tables of the model.</param>
 /// <param name="seeds">Their rows of <c>HasData</c>, with the columns that those give.</param>
-internal sealed class Seeding(Table[] tables, List<(Table Table, Dictionary<TableColumn, object?> Values)> seeds)
-    : Statement
+internal sealed class Seeding(Table[] tables, List<SeedRow> seeds) : Statement
 {
     private List<PutOperation> marks = [];
     private List<Compare> conditions = [];
@@ -28,43 +22,6 @@ internal sealed class Seeding(Table[] tables, List<(Table Table, Dictionary<Tabl
 
     /// <summary>The writes of the last run beside its rows, with their conditions.</summary>
     public Transaction Marks => new(conditions, marks, []);
-
-    /// <summary>Only the model that EF Core builds for migrations has the rows of <c>HasData</c>.</summary>
-    public static List<(Table Table, Dictionary<TableColumn, object?> Values)> SeedsOf(DbContext context)
-    {
-        IModel design = context.GetService<IDesignTimeModel>().Model;
-        List<(Table, Dictionary<TableColumn, object?>)> seeds = [];
-        if (!design.GetEntityTypes().Any(one => one.GetSeedData().Any()))
-        {
-            return seeds;
-        }
-
-        foreach (
-            InsertDataOperation insert in context
-                .GetService<IMigrationsModelDiffer>()
-                .GetDifferences(null, design.GetRelationalModel())
-                .OfType<InsertDataOperation>()
-        )
-        {
-            Table table = Table.Of(context.Model.GetRelationalModel().FindTable(insert.Table, insert.Schema)!);
-            for (int row = 0; row < insert.Values.GetLength(0); row++)
-            {
-                seeds.Add(
-                    (
-                        table,
-                        insert
-                            .Columns.Index()
-                            .ToDictionary(
-                                one => table[one.Item],
-                                one => Values.ToStored(null, insert.Values[row, one.Index])
-                            )
-                    )
-                );
-            }
-        }
-
-        return seeds;
-    }
 
     /// <returns>The number of tables that it creates.</returns>
     public override int Run(Workspace workspace)
@@ -83,31 +40,25 @@ internal sealed class Seeding(Table[] tables, List<(Table Table, Dictionary<Tabl
             }
         }
 
-        foreach ((Table table, Dictionary<TableColumn, object?> values) in seeds)
-        {
-            Seed(workspace, table, values);
-        }
+        seeds.ForEach(one => Seed(workspace, one));
 
         workspace.Settle();
         return created;
     }
 
-    private void Seed(Workspace workspace, Table table, Dictionary<TableColumn, object?> given)
+    private void Seed(Workspace workspace, SeedRow row)
     {
-        TableRow seed = TableRow.Create(
-            table,
-            table.Columns.ToDictionary(
-                one => one,
-                one => given.TryGetValue(one, out object? value) ? value : one.Missing
-            )
-        );
+        (Table table, Dictionary<TableColumn, object?> given) = row;
+        TableRow seed = row.ToRow();
         byte[] key = [.. workspace.Stored.Database.MapOf(table).Seeds.Start.Span, .. seed.Id.Span];
         TableRow? before = workspace.Stored.Read(new(KeyRange.Single(key))).KeyValues is [var kept]
             ? new(table, seed.Id, kept.Value, 0)
             : null;
         TableColumn[] changed =
         [
-            .. given.Keys.Where(one => before is null || !ValueEquality.Same(before[one], seed[one])),
+            .. given.Keys.Where(one =>
+                before is null || (!row.Varying.Contains(one) && !ValueEquality.Same(before[one], seed[one]))
+            ),
         ];
         if (changed.Length == 0)
         {
@@ -129,7 +80,10 @@ internal sealed class Seeding(Table[] tables, List<(Table Table, Dictionary<Tabl
                 hasNewId: true
             );
         }
-        else if (before is null && Array.Exists(changed, one => !ValueEquality.Same(present![one], seed[one])))
+        else if (
+            before is null
+            && changed.Except(row.Varying).Any(one => !ValueEquality.Same(present![one], seed[one]))
+        )
         {
             throw TableDefinition.Mismatch([
                 $"A new row of HasData for {table} has the key of another stored row. Give it a key that no row has, such as a negative one.",

@@ -20,6 +20,9 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
             && DefaultValues.Differ(before, member)
         select table[member.Name];
 
+    /// <summary>The first column that the stored table lacks, or null.</summary>
+    public TableColumn? Added => Array.Find(table.Columns, column => !known.ContainsKey(column.Name));
+
     private IEnumerable<string> Removed =>
         table.Source.EntityTypeMappings.SelectMany(one =>
             one.TypeBase.FindAnnotation(RemovedColumns)?.Value is string names ? names.Split('\n') : []
@@ -27,8 +30,9 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
 
     /// <summary>Returns the reasons why the model must not use the table, each with what to do.</summary>
     /// <param name="newTables">The tables of the model that are not stored yet.</param>
+    /// <param name="grown">Those, and the tables that gain a column.</param>
     /// <param name="hasRows">Whether this table has rows.</param>
-    public IEnumerable<string> Refusals(Table[] newTables, bool hasRows)
+    public IEnumerable<string> Refusals(Table[] newTables, Table[] grown, bool hasRows)
     {
         string keyForm = stored.Key.Types[0].Forms[0];
         if (
@@ -42,12 +46,20 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
             ];
         }
 
-        // Such a table continues each row of this one: for a subclass, an owned type, or a split entity.
-        Table[] extensions = Array.FindAll(newTables, one =>
-            hasRows && one.Parents.Any(key => key.Parent == table && key.Columns.SequenceEqual(one.Key.Columns))
-        );
-        return [.. OfNames(extensions), .. OfSplits(extensions), .. OfNewColumns(), .. OfTypes(), .. OfDocuments()];
+        Table[] neighbors = Array.FindAll(grown, one => hasRows && (Continues(one, table) || Continues(table, one)));
+        return
+        [
+            .. OfNames(neighbors),
+            .. OfSplits([.. neighbors.Intersect(newTables)]),
+            .. OfNewColumns(hasRows),
+            .. OfTypes(),
+            .. OfDocuments(),
+        ];
     }
+
+    /// <summary>Returns whether a table has further columns of another's rows: for a subclass, an owned type, or a split entity.</summary>
+    private static bool Continues(Table next, Table first) =>
+        next.Parents.Any(key => key.Parent == first && key.Columns.SequenceEqual(next.Key.Columns));
 
     private static MemberShape[] MembersOf(MapShape shape) => shape.Versions[TableShapes.Version].Types[0].Members!;
 
@@ -58,17 +70,16 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
 
     private IEnumerable<string> OfNames(Table[] extensions)
     {
-        TableColumn? added = Array.Find(table.Columns, column => !known.ContainsKey(column.Name));
         foreach (string lost in known.Keys.Except(TableShapes.NamesOf(table.Columns)).Except(Removed))
         {
             string declare = $"If {lost} is no longer needed, say so with HasRemovedColumns(\"{lost}\") on the entity.";
-            if (added is not null)
+            if (Added is { } added)
             {
                 yield return $"{table} loses the column {lost} and gains {added.Name}. If that is a rename, keep the stored name with HasColumnName(\"{lost}\"). {declare}";
             }
             else if (extensions is [var next, ..])
             {
-                yield return $"{table} loses the column {lost}, and its rows continue in the new table {next}. Loom moves no values between tables, so keep the mapping. {declare}";
+                yield return $"{table} loses the column {lost}, and the table {next} gains columns for the same rows. Loom moves no values between tables, so keep the mapping. {declare}";
             }
         }
     }
@@ -78,7 +89,7 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
         where next.Source.EntityTypeMappings.Any(one => one.IsSplitEntityTypePrincipal == false)
         select $"The stored rows of {table} have no part in the new table {next}, so no query would find them. Remove SplitToTable, or make that part an optional entity of its own.";
 
-    private IEnumerable<string> OfNewColumns()
+    private IEnumerable<string> OfNewColumns(bool hasRows)
     {
         foreach (TableColumn column in table.Columns.Where(one => !known.ContainsKey(one.Name) && !one.IsNullable))
         {
@@ -86,7 +97,7 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
             {
                 yield return $"The new column {column} has a generated value, which the stored rows lack. Make it nullable, and fill it with ExecuteUpdateInStepsAsync.";
             }
-            else if (column is { HierarchyOfDiscriminator: { } root, Default.Constant: null } && root.IsAbstract())
+            else if (hasRows && column is { HierarchyOfDiscriminator: not null, Default.Constant: null })
             {
                 yield return $"The stored rows lack the new discriminator {column}. Give it the value of their class with Property(\"{column.Name}\").HasDefaultValue(...).";
             }
@@ -117,12 +128,17 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
         {
             if (now.TryGetValue(path, out string? next) && !Reads(next, [form]))
             {
-                yield return $"{table}.{path} is stored as {form}, and the model has {next}. Keep the stored type, and add a property with another name.";
+                yield return path == TableShapes.Strategy
+                    ? $"The hierarchy in {table} is stored as {form}, and the model has {next}. Loom moves no rows between tables, so keep the strategy."
+                    : $"{table}.{path} is stored as {form}, and the model has {next}. Keep the stored type, and add a property with another name.";
             }
             else if (next is null && added[ColumnOf(path)].FirstOrDefault() is { } other)
             {
-                string keep = form == TableShapes.Subclass ? "HasDiscriminator().HasValue" : "HasJsonPropertyName";
-                yield return $"{table} loses {path} and gains {other}. If that is a rename, keep the stored name with {keep}. If {path} is no longer needed, say so with HasRemovedColumns(\"{path}\") on the entity.";
+                (string keep, string first) =
+                    form == TableShapes.Subclass
+                        ? ("HasDiscriminator().HasValue", "delete its rows with the present release, and ")
+                        : ("HasJsonPropertyName", "");
+                yield return $"{table} loses {path} and gains {other}. If that is a rename, keep the stored name with {keep}. If {path} is no longer needed, {first}say so with HasRemovedColumns(\"{path}\") on the entity.";
             }
         }
     }

@@ -31,6 +31,8 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
         && !Missing.Any()
         && Unique.All(one => one is { IsBuilt: true, Duplicates: 0 });
 
+    public bool GainsColumns => stored?.Table is not null && Change!.Added is not null;
+
     private TableChange? Change => stored is null ? null : new(table, own, stored);
 
     private IEnumerable<TableIndex> Missing =>
@@ -74,13 +76,14 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
 
     /// <summary>Returns the reasons why the model must not use the map, as far as its shape tells.</summary>
     /// <param name="newTables">The tables of the model that are not stored yet.</param>
-    public IEnumerable<string> Refusals(Table[] newTables) =>
+    /// <param name="grown">Those, and the tables that gain a column.</param>
+    public IEnumerable<string> Refusals(Table[] newTables, Table[] grown) =>
         stored is { Table: null } || (stored is null && hasRows && !Exists)
             ?
             [
                 $"The map {database.Name}/{table.Name} belongs to a LoomMap, and is no table. Give the database another name in UseLoom, or the table another with ToTable.",
             ]
-            : Change?.Refusals(newTables, hasRows) ?? [];
+            : Change?.Refusals(newTables, grown, hasRows) ?? [];
 
     /// <summary>Reads all rows if the model has a new rule, and returns a reason for each rule that some of them break.</summary>
     /// <param name="rows">The revision to read, and the rows that the model will add.</param>
@@ -149,7 +152,7 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
         for (int races = 0; TableShapes.Merge(own, stored) is { } next; races++)
         {
             // The change does nothing if another model came first, and then this one is compared with that.
-            if (races > 0 && Refusals([]).ToArray() is [_, ..] reasons)
+            if (races > 0 && Refusals([], []).ToArray() is [_, ..] reasons)
             {
                 throw Mismatch(reasons);
             }

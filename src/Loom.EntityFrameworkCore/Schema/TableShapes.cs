@@ -2,6 +2,7 @@ using System.Text;
 using Loom.Core.Shapes;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Tables;
+using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Storage;
 
@@ -15,6 +16,9 @@ internal static class TableShapes
 
     /// <summary>The form of a path such as <c>Discriminator=Cat</c>, which names a class of a hierarchy.</summary>
     public const string Subclass = "class";
+
+    /// <summary>The path whose form says how a hierarchy is mapped to tables, such as <c>TPH</c>.</summary>
+    public const string Strategy = "$hierarchy";
 
     public static MapShape Describe(Table table, string context)
     {
@@ -52,7 +56,11 @@ internal static class TableShapes
                     )),
                 ],
                 Checked = [.. RowRule.AllOf(table).Select(rule => rule.Name)],
-                Paths = table.Columns.SelectMany(PathsOf).DistinctBy(path => path.Key).ToDictionary(),
+                Paths = table
+                    .Columns.SelectMany(PathsOf)
+                    .Concat(StrategyOf(table))
+                    .DistinctBy(path => path.Key)
+                    .ToDictionary(),
                 Contexts = [context],
             },
         };
@@ -93,6 +101,14 @@ internal static class TableShapes
         column.IsJson
             ? ShapeForms.Any
             : ShapeForms.OfValue(column.Type) + (column.IsNullable && column.Type.IsValueType ? "?" : "");
+
+    private static IEnumerable<KeyValuePair<string, string>> StrategyOf(Table table) =>
+        from entity in table.Source.EntityTypeMappings.Select(one => one.TypeBase).OfType<IEntityType>()
+        where entity.GetRootType().GetDirectlyDerivedTypes().Any()
+        select KeyValuePair.Create(
+            Strategy,
+            entity.GetMappingStrategy() ?? RelationalAnnotationNames.TphMappingStrategy
+        );
 
     private static IEnumerable<KeyValuePair<string, string>> PathsOf(TableColumn column) =>
         column switch

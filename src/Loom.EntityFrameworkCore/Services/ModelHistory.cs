@@ -62,7 +62,8 @@ internal sealed class ModelAsMigration(
     IDiagnosticsLogger<DbLoggerCategory.Migrations> log
 ) : MigrationsAssembly(current, options, ids, log)
 {
-    public const string Id = "Model";
+    /// <summary>The tools of EF Core expect a timestamp before the name.</summary>
+    public const string Id = "00000000000000_Model";
 
     /// <summary>The number of migration classes that the application still has.</summary>
     public int Classes => base.Migrations.Count;

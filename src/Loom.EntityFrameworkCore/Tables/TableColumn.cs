@@ -105,7 +105,7 @@ internal sealed class TableColumn
             return null;
         }
 
-        // The rows from before the first subclass are of the base class.
+        // A release from before the first subclass writes rows of the base class.
         if (HierarchyOfDiscriminator?.GetDiscriminatorValue() is { } ofRoot)
         {
             return Values.ToStored(Source.StoreTypeMapping, ofRoot);

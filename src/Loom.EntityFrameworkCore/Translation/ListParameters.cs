@@ -5,7 +5,7 @@ using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Loom.EntityFrameworkCore.Translation;
 
-/// <summary>Gives a list that is passed as one parameter the mapping of the column with which its elements are compared.</summary>
+/// <summary>Gives a list that is passed as one parameter its mapping. The plan reads that list itself, and no JSON of it.</summary>
 internal sealed class ListParameters(
     QueryTranslationPostprocessorDependencies dependencies,
     RelationalQueryTranslationPostprocessorDependencies relational,
@@ -19,18 +19,10 @@ internal sealed class ListParameters(
                 Name: Functions.Each,
                 Arguments: [SqlParameterExpression { TypeMapping: null } list]
             } table
-            ? table.Update([
-                list.ApplyTypeMapping(
-                    RelationalDependencies.TypeMappingSource.FindMapping(
-                        list.Type,
-                        QueryCompilationContext.Model,
-                        ElementMappingOf(table)
-                    )
-                ),
-            ])
+            ? table.Update([list.ApplyTypeMapping(new ListMapping(list.Type, ElementMappingOf(table)))])
             : base.VisitExtension(expression);
 
-    /// <summary>A list whose elements are compared with nothing gets the usual mapping of their type.</summary>
+    /// <summary>Returns the mapping of the column with which the elements are compared, if there is one.</summary>
     private RelationalTypeMapping? ElementMappingOf(TableValuedFunctionExpression table) =>
         TryGetInferredTypeMapping(table.Alias, Functions.ValueColumn, out RelationalTypeMapping? element)
             ? element
@@ -56,4 +48,11 @@ internal sealed class ListParameters(
                 expression
             );
     }
+}
+
+/// <summary>The mapping of a parameter that reaches the plan as the application's own collection.</summary>
+internal sealed class ListMapping(Type list, RelationalTypeMapping? element)
+    : RelationalTypeMapping(new RelationalTypeMappingParameters(new(list, elementMapping: element), "list"))
+{
+    protected override RelationalTypeMapping Clone(RelationalTypeMappingParameters parameters) => this;
 }

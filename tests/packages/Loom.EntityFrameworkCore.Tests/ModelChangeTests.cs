@@ -11,7 +11,8 @@ public sealed class ModelChangeTests : ShopTests
     private static readonly (string Advice, Action<ModelBuilder> Change)[] Moves =
     [
         ("ToTable(\"Pets\")", model => model.Entity<Pet>().ToTable("Animals")),
-        ("ToTable(\"Pets\")", model => model.HasDefaultSchema("zoo")),
+        ("without HasDefaultSchema", model => model.HasDefaultSchema("zoo")),
+        ("keep the strategy", model => model.Entity<Pet>().UseTptMappingStrategy().Ignore(one => one.Home)),
         ("HasJsonPropertyName", model => Home(model).Property(one => one.City).HasJsonPropertyName("Town")),
         ("Home.Floor is stored as Int32", model => Home(model).Property(one => one.Floor).HasConversion<string>()),
         ("Marks[] is stored as Int32", model =>
@@ -62,6 +63,17 @@ public sealed class ModelChangeTests : ShopTests
     }
 
     [Test]
+    public async Task Columns_cannot_move_back_into_their_first_table()
+    {
+        await AddAsync(OpenModel(Splits[0].Change), new Product { Stock = 5 });
+
+        Assert.That(
+            (await FailureOfAsync(() => OpenModel(model => model.Entity<Product>()).Database.MigrateAsync())).Message,
+            Does.Contain("loses the table Extra")
+        );
+    }
+
+    [Test]
     public async Task A_model_can_declare_that_a_table_or_a_part_of_a_document_is_gone()
     {
         await AddAsync(Zoo(_ => { }), new Dog());
@@ -78,16 +90,24 @@ public sealed class ModelChangeTests : ShopTests
     }
 
     [Test]
-    public async Task Old_rows_are_of_the_base_class_and_have_the_first_value_of_an_enum()
+    public async Task Old_rows_are_of_the_declared_class_and_have_the_first_value_of_an_enum()
     {
         await AddAsync(
             OpenModel(model => model.Entity<Pet>().ToTable("Pets").Ignore(one => one.Home).Ignore(one => one.Mood)),
             new Pet()
         );
 
-        DbContext next = Zoo(model => model.Entity<Pet>().Property(one => one.Mood).HasConversion<string>());
+        Assert.That(
+            (await FailureOfAsync(() => Zoo(_ => { }).Database.MigrateAsync())).Message,
+            Does.Contain("HasDefaultValue")
+        );
+        DbContext next = Zoo(model =>
+        {
+            model.Entity<Pet>().Property(one => one.Mood).HasConversion<string>();
+            model.Entity<Pet>().Property("Discriminator").HasDefaultValue("Dog");
+        });
 
-        Assert.That(await next.Set<Pet>().SingleAsync(one => one.Mood == Mood.Calm), Is.TypeOf<Pet>());
+        Assert.That(await next.Set<Pet>().SingleAsync(one => one.Mood == Mood.Calm), Is.TypeOf<Dog>());
     }
 
     [Test]
@@ -150,6 +170,26 @@ public sealed class ModelChangeTests : ShopTests
         Assert.That(await Seeded(-1).Set<Product>().CountAsync(), Is.EqualTo(2));
 
         DbContext Seeded(int id) => OpenModel(model => model.Entity<Product>().HasData(new Product { Id = id }));
+    }
+
+    [Test]
+    public async Task A_seed_needs_a_constant_key_and_keeps_the_first_of_its_random_values()
+    {
+        DbContext randomKey = OpenModel(model =>
+            model.Entity<Account>().HasData(new Account { Id = $"{Guid.NewGuid()}" })
+        );
+        Assert.That(
+            (await FailureOfAsync(() => randomKey.Database.MigrateAsync())).Message,
+            Does.Contain("constant key")
+        );
+
+        string first = await Start(1).Set<Product>().Select(one => one.Name).SingleAsync();
+
+        Assert.That(await Start(1).Database.GetPendingMigrationsAsync(), Is.Empty);
+        Assert.That(await Start(1).Set<Product>().Select(one => one.Name).SingleAsync(), Is.EqualTo(first));
+
+        DbContext Start(int id) =>
+            OpenModel(model => model.Entity<Product>().HasData(new Product { Id = id, Name = $"{Guid.NewGuid()}" }));
     }
 
     [Test]

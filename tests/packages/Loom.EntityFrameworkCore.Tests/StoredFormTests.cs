@@ -32,6 +32,7 @@ public sealed class StoredFormTests : ShopTests
         await db.Database.BeginTransactionAsync();
         await db.Set<Thing>().ExecuteUpdateAsync(set => set.SetProperty(one => one.Flag, false));
 
+        await UntilIndexesAreBuiltAsync();
         string[] stored = [.. Dump()];
 
         if (!File.Exists(Golden) && Environment.GetEnvironmentVariable("LOOM_WRITE_GOLDEN") == "1")
@@ -68,6 +69,7 @@ public sealed class StoredFormTests : ShopTests
             );
         }
 
+        await UntilIndexesAreBuiltAsync();
         string[] before = [.. Dump()];
         Thing read = await OpenModel(Build)
             .Set<Thing>()
@@ -102,6 +104,15 @@ public sealed class StoredFormTests : ShopTests
 
     private static JsonSerializerOptions Json { get; } =
         new() { NumberHandling = System.Text.Json.Serialization.JsonNumberHandling.AllowNamedFloatingPointLiterals };
+
+    private Task UntilIndexesAreBuiltAsync() =>
+        Wait.UntilAsync(
+            () =>
+                StoredIndex
+                    .ReadAll(Store.Range(StoredIndex.Query(new MapKeys("db/Thing").Records)))
+                    .All(one => one.IsBuilt),
+            () => "an index is not built"
+        );
 
     private static Thing Sample() =>
         new()

@@ -83,19 +83,54 @@ public sealed class ValueTests : ShopTests
         [
             () => products.ExecuteUpdateAsync(set => set.SetProperty(one => one.Stock, one => one.Stock + 1)),
             () => products.SumAsync(one => one.Stock),
+            () => products.Select(one => -one.Stock).ToListAsync(),
+            () => products.SumAsync(one => one.Price + one.Id),
+            () => products.SumAsync(one => (double)one.Price),
             () => products.ExecuteUpdateAsync(set => set.SetProperty(one => one.Price, one => one.Price * 1.1m)),
         ];
 
-        foreach (Func<Task> call in wrong)
+        foreach ((int position, Func<Task> call) in wrong.Index())
         {
             await Assert.ThatAsync(
                 () => call(),
-                Throws.TypeOf<NotSupportedException>().With.Message.Contain("converter")
+                Throws.TypeOf<NotSupportedException>().With.Message.Contain("converter"),
+                $"call {position}"
             );
         }
 
         await products.ExecuteUpdateAsync(set => set.SetProperty(one => one.Price, one => one.Price + 1.5m));
         Assert.That(await products.Select(one => one.Price).SingleAsync(), Is.EqualTo(11.5m));
+        Assert.That(await products.SumAsync(one => one.Price * (one.Id + 1)), Is.EqualTo(23m));
+        Assert.That(await products.SumAsync(one => one.Id * one.Price), Is.EqualTo(11.5m));
+        Assert.That(await products.CountAsync(one => "#" + one.Stock == "#10"), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_list_is_compared_with_exactly_its_elements()
+    {
+        DbContext db = OpenModel(model =>
+        {
+            model.Entity<Product>().Property(one => one.Name).HasConversion(name => "hash of " + name, hash => hash);
+            model.Entity<Product>().Property<byte>("Level");
+            model.Entity<Product>().Property<double>("Weight");
+        });
+        db.Add(new Product { Name = "a" }).Property("Level").CurrentValue = (byte)1;
+        db.Add(new Product { Name = "b" }).Property("Weight").CurrentValue = double.PositiveInfinity;
+        await db.SaveChangesAsync();
+        DbSet<Product> products = db.Set<Product>();
+        byte[] levels = [1];
+        HashSet<string> names = ["a", "\ud800"];
+        IEnumerable<double> weights = [double.PositiveInfinity, double.NaN];
+
+        Assert.That(
+            (await products.SingleAsync(one => !levels.Contains(EF.Property<byte>(one, "Level")))).Name,
+            Is.EqualTo("b")
+        );
+        Assert.That((await products.SingleAsync(one => names.Contains(one.Name))).Name, Is.EqualTo("a"));
+        Assert.That(
+            (await products.SingleAsync(one => weights.Contains(EF.Property<double>(one, "Weight")))).Name,
+            Is.EqualTo("b")
+        );
     }
 
     [Test]
