@@ -48,7 +48,7 @@ internal sealed class RowBatches(
         // Only the first batch can start again, so only that may try the caller's thread.
         bool isFirst = rows is null;
         List<object?[]> batch = isFirst
-            ? await MeteredWork.RunAsync(meter, First, plan.WasLong).ConfigureAwait(false)
+            ? await MeteredWork.RunAsync(meter, () => First(plan), plan.WasLong).ConfigureAwait(false)
             : await MeteredWork.RunLongAsync(meter, Fill).ConfigureAwait(false);
         hasFailed = false;
         if (isFirst)
@@ -78,15 +78,26 @@ internal sealed class RowBatches(
         if (!hasFailed)
         {
             rows?.Dispose();
+            rows = null;
         }
 
         meter.Dispose();
     }
 
-    private List<object?[]> First()
+    private List<object?[]> First(Plan plan)
     {
-        rows = query(open(meter)).GetEnumerator();
-        return Fill();
+        try
+        {
+            rows = query(open(meter)).GetEnumerator();
+            return Fill();
+        }
+        catch (Exception error)
+        {
+            // The meter forgets this attempt, so its hash tables must go too, and not wait with it for the next one.
+            rows = null;
+            plan.WasLong |= error is LongWorkException;
+            throw;
+        }
     }
 
     private List<object?[]> Fill()

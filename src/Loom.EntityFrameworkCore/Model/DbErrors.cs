@@ -103,6 +103,11 @@ internal static class DbErrors
                 "A number in the statement does not fit its type. Nothing was applied. Compute or store it with a larger type, such as long or decimal.",
                 error
             ),
+            OutOfMemoryException => new(
+                LoomSqlStates.OutOfMemory,
+                "The process has no memory left for the statement. Nothing was applied. Try again after a moment, or run fewer large queries at a time.",
+                error
+            ),
             ArithmeticException
             or FormatException
             or ArgumentException

@@ -15,8 +15,8 @@ namespace Loom.EntityFrameworkCore.Transactions;
 /// </remarks>
 internal sealed class HeldLocks(LoomDatabase database)
 {
-    /// <summary>The max number of entries ahead of a waiter. Each waiter reads them all, so their cost is quadratic.</summary>
-    private const int MaxAhead = 2000;
+    /// <summary>A statement with more locks passes no gates, because few such statements run at a time.</summary>
+    private const int MaxGates = 16;
 
     /// <summary>How long a wait lasts before the first search for a deadlock, as in PostgreSQL. Each later pause is twice as long.</summary>
     private static readonly TimeSpan DeadlockTimeout = TimeSpan.FromSeconds(1);
@@ -72,18 +72,36 @@ internal sealed class HeldLocks(LoomDatabase database)
     public async Task AcquireAsync(List<(RowLock Lock, Table Table)> wanted, CommandLimits limits)
     {
         long startedAt = Stopwatch.GetTimestamp();
-        for (int next = 0; next < wanted.Count; )
+        RowGates gates = RowGates.Of(database);
+        List<(RowLock Lock, bool HasPlace)> approached = [];
+        try
         {
-            int first = held.Count;
-            RowLock[] batch = [.. wanted.Skip(next).Select(one => one.Lock)];
-            await EnterAsync(batch[..CountThroughFirstWait(batch, long.MaxValue)], limits.Token).ConfigureAwait(false);
-            long revision = held.GetAt(first).Value;
-            int kept = CountThroughFirstWait(batch[..(held.Count - first)], revision);
-            await ReleaseAsync(first + kept).ConfigureAwait(false);
-            next += kept;
-            await WaitAsync(new(batch[kept - 1], owner, revision), wanted[next - 1].Table, startedAt, limits)
-                .ConfigureAwait(false);
+            foreach ((RowLock row, Table table) in wanted.Count > MaxGates ? [] : wanted)
+            {
+                SemaphoreSlim places = gates.Approach(row)
+                    ?? throw Unavailable(
+                        table,
+                        $"{RowGates.MaxWaiters} transactions wait for one row of {table}. Nothing was applied. Try again later."
+                    );
+                approached.Add((row, false));
+                approached[^1] = (
+                    row,
+                    await RowGates.PassAsync(places, () => NextPause(table), limits.Token).ConfigureAwait(false)
+                );
+            }
+
+            await QueueAsync(wanted, startedAt, limits).ConfigureAwait(false);
         }
+        finally
+        {
+            approached.ForEach(one => gates.Leave(one.Lock, one.HasPlace));
+        }
+
+        // If others wait for this transaction, it skips the gate, because the search for deadlocks sees only the queues.
+        TimeSpan? NextPause(Table table) =>
+            IsAwaited()
+                ? null
+                : TimeSpan.FromTicks(Math.Min(DeadlockTimeout.Ticks, TimeLeft(table, startedAt, limits).Ticks));
     }
 
     /// <summary>Waits for the transactions that lock a row now, and does not keep its lock.</summary>
@@ -140,6 +158,39 @@ internal sealed class HeldLocks(LoomDatabase database)
         if (count == 0)
         {
             ReturnLease();
+        }
+    }
+
+    private static LoomDbException Unavailable(Table table, string message) =>
+        new(LoomSqlStates.LockNotAvailable, message) { TableName = table.Source.Name };
+
+    private static TimeSpan TimeLeft(Table table, long startedAt, CommandLimits limits) =>
+        limits.Timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left
+            ? left
+            : throw Unavailable(
+                table,
+                $"Another transaction has kept a row of {table} locked until this command's timeout. Nothing was applied. Try again. If both are of one request, use one context for them, or commit the first."
+            );
+
+    private bool IsAwaited()
+    {
+        LockTable others = Look(RowLockEntry.RangesOf(database, held.Keys), out _);
+        return held.Keys.Any(own => others.Overlapping(own).Any(other => other.Owner != owner));
+    }
+
+    private async Task QueueAsync(List<(RowLock Lock, Table Table)> wanted, long startedAt, CommandLimits limits)
+    {
+        for (int next = 0; next < wanted.Count; )
+        {
+            int first = held.Count;
+            RowLock[] batch = [.. wanted.Skip(next).Select(one => one.Lock)];
+            await EnterAsync(batch[..CountThroughFirstWait(batch, long.MaxValue)], limits.Token).ConfigureAwait(false);
+            long revision = held.GetAt(first).Value;
+            int kept = CountThroughFirstWait(batch[..(held.Count - first)], revision);
+            await ReleaseAsync(first + kept).ConfigureAwait(false);
+            next += kept;
+            await WaitAsync(new(batch[kept - 1], owner, revision), wanted[next - 1].Table, startedAt, limits)
+                .ConfigureAwait(false);
         }
     }
 
@@ -233,26 +284,7 @@ internal sealed class HeldLocks(LoomDatabase database)
                 is [_, ..] before
         )
         {
-            if (entry.Lock.Id != RowLock.Whole && before.Count > MaxAhead)
-            {
-                throw new LoomDbException(
-                    LoomSqlStates.LockNotAvailable,
-                    $"More than {MaxAhead} transactions wait for one row of {table}. Nothing was applied. Try again later. A write outside of a transaction needs no lock."
-                );
-            }
-
-            TimeSpan left = limits.Timeout - Stopwatch.GetElapsedTime(startedAt);
-            if (left <= TimeSpan.Zero)
-            {
-                throw new LoomDbException(
-                    LoomSqlStates.LockNotAvailable,
-                    $"Another transaction has kept a row of {table} locked until this command's timeout. Nothing was applied. Try again. If both are of one request, use one context for them, or commit the first."
-                )
-                {
-                    TableName = table.Source.Name,
-                };
-            }
-
+            TimeSpan left = TimeLeft(table, startedAt, limits);
             using CancellationTokenSource pause = CancellationTokenSource.CreateLinkedTokenSource(limits.Token);
             pause.CancelAfter(untilSearch < left ? untilSearch : left);
             try

@@ -53,7 +53,10 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
             (Workspace workspace, int count) = await RunPastObstaclesAsync(statement, limits).ConfigureAwait(false);
 
             // A savepoint keeps the earlier versions of the rows that were written again.
-            long superseded = savepoints.Count == 0 ? 0 : supersededBytes + workspace.SupersededBytes;
+            long superseded = Math.Min(
+                supersededBytes + workspace.SupersededBytes,
+                savepoints.Sum(one => one.Changes.Bytes)
+            );
             Charge(workspace.Changes, addedBytes + (more?.Bytes ?? 0), superseded);
             changes = workspace.Changes;
             added = more is null ? added : added.Add(more);

@@ -108,7 +108,7 @@ public sealed class LimitTests : ShopTests
         await holder.Database.BeginTransactionAsync();
         await AddAsync(holder, 1);
         Task all = Task.WhenAll(Enumerable.Range(2, Waiters).Select(WaitInLineAsync));
-        await UntilLockEntriesAsync(1 + (2 * Waiters));
+        await UntilLockEntriesAsync(1 + Waiters + 16);
 
         // This wait ends by its timeout, so each other waiter has searched for a deadlock by then.
         Assert.That(
@@ -128,12 +128,60 @@ public sealed class LimitTests : ShopTests
             await AddAsync(db, 1);
             await db.Database.CommitTransactionAsync();
         }
-
-        static Task AddAsync(ShopDb db, int id) =>
-            db
-                .Products.Where(one => one.Id == id)
-                .ExecuteUpdateAsync(set => set.SetProperty(one => one.Stock, one => one.Stock + 1));
     }
+
+    [Test]
+    public async Task A_deadlock_is_found_behind_a_crowd_that_waits_for_the_same_row()
+    {
+        await SaveManyAsync([new Product(), new Product()]);
+        ShopDb[] all = [.. Enumerable.Range(0, 40).Select(_ => Open())];
+        await Task.WhenAll(all.Select(db => db.Database.BeginTransactionAsync()));
+        await AddAsync(all[0], 1);
+        await AddAsync(all[1], 2);
+        Task<string>[] crowd = [.. all.Skip(2).Select(db => FinishAsync(db, 1))];
+        await UntilLockEntriesAsync(2 + 16);
+
+        string[] outcomes = await Task.WhenAll([FinishAsync(all[1], 1), FinishAsync(all[0], 2), .. crowd]);
+
+        Assert.That(outcomes.Where(one => one != "done"), Is.EqualTo([LoomSqlStates.DeadlockDetected]));
+
+        static async Task<string> FinishAsync(ShopDb db, int id)
+        {
+            try
+            {
+                await AddAsync(db, id);
+                await db.Database.CommitTransactionAsync();
+                return "done";
+            }
+            catch (LoomDbException error)
+            {
+                await db.Database.RollbackTransactionAsync();
+                return error.SqlState;
+            }
+        }
+    }
+
+    [Test]
+    public async Task A_released_savepoint_keeps_no_rows()
+    {
+        await SaveAsync(new Product());
+        ShopDb db = Small();
+        await db.Database.BeginTransactionAsync();
+        for (int i = 0; i < 50; i++)
+        {
+            await db.Database.CurrentTransaction!.CreateSavepointAsync("s");
+            string name = new('x', 10_000 + i);
+            await db.Products.ExecuteUpdateAsync(set => set.SetProperty(one => one.Name, name));
+            await db.Database.CurrentTransaction.ReleaseSavepointAsync("s");
+        }
+
+        Assert.That((await db.Products.SingleAsync()).Name, Has.Length.EqualTo(10_049));
+    }
+
+    private static Task<int> AddAsync(ShopDb db, int id) =>
+        db
+            .Products.Where(one => one.Id == id)
+            .ExecuteUpdateAsync(set => set.SetProperty(one => one.Stock, one => one.Stock + 1));
 
     private ShopDb Small() => Open(loom => loom.MaxQueryBytes(Budget));
 }
