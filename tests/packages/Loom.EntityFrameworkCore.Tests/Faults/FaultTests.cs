@@ -74,19 +74,22 @@ internal sealed class FaultTests
     public Task Writes_that_lose_their_quorum_have_an_unknown_outcome_and_are_applied_at_most_once() =>
         RunAsync(async cluster =>
         {
-            WorkloadServer leader = await cluster.LeaderAsync();
-            List<WorkloadServer> followers = [.. cluster.Servers.Except([leader, cluster.Observer])];
-            int before = Doubts();
-            await cluster.RushAsync();
-            followers.ForEach(follower => follower.Pause());
-            await leader.UntilAsync(() => Doubts() > before, "a call with an unknown outcome");
-            followers.ForEach(follower => follower.Resume());
-            await cluster.ProgressAsync();
+            // A leader that has already noticed the pause rejects the commit instead, so that takes another try.
+            const int MaxTries = 10;
+            string outcome = "";
+            for (int tries = 0; tries < MaxTries && outcome != nameof(Outcome.Unknown); tries++)
+            {
+                WorkloadServer leader = await cluster.LeaderAsync();
+                List<WorkloadServer> followers = [.. cluster.Servers.Except([leader, cluster.Observer])];
+                await leader.AskAsync("hold");
+                await cluster.RushAsync();
+                followers.ForEach(follower => follower.Pause());
+                outcome = await leader.AskAsync("commit");
+                followers.ForEach(follower => follower.Resume());
+                await cluster.ProgressAsync();
+            }
 
-            int Doubts() =>
-                cluster
-                    .Servers.SelectMany(server => server.Calls.Values)
-                    .Count(call => call.Reason == LoomSqlStates.TransactionResolutionUnknown);
+            Assert.That(outcome, Is.EqualTo(nameof(Outcome.Unknown)));
         });
 
     /// <summary>The other servers must go on meanwhile. Their invoices need the row that a victim may have locked.</summary>
@@ -94,6 +97,9 @@ internal sealed class FaultTests
     {
         await cluster.RushAsync();
         victims.ForEach(victim => victim.Kill());
+
+        // Their last calls may still be in the pipes, and a restart would close those.
+        await Task.WhenAll(victims.Select(victim => victim.WaitForExitAsync()));
         await cluster.ProgressAsync();
     }
 
