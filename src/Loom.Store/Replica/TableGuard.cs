@@ -26,14 +26,7 @@ internal struct TableGuard(ImmutableSortedSet<ReadOnlyMemory<byte>> tables)
         }
 
         TableGuard guard = new(catalog.Tables);
-        int? refused = command switch
-        {
-            PutCommand put => guard.Find(KeyRange.Single(put.Put.Key)),
-            DeleteCommand delete => guard.Find(delete.Delete.Range),
-            TransactionCommand own => guard.Find(own.Transaction),
-            _ => null,
-        };
-        if (refused is not { } position)
+        if (WritesOf(command) is not { } writes || guard.Find(writes) is not { } position)
         {
             return default;
         }
@@ -44,13 +37,28 @@ internal struct TableGuard(ImmutableSortedSet<ReadOnlyMemory<byte>> tables)
     }
 
     /// <summary>Returns whether some catalog could refuse the command, as far as the form of its keys tells.</summary>
-    public static bool MayWriteTable(Command command) =>
+    public static bool MayWriteTable(Command command) => WritesOf(command)?.Written().Exists(MayHaveRows) == true;
+
+    private static Transaction? WritesOf(Command command) =>
         command switch
         {
-            PutCommand put => MayHaveRows(KeyRange.Single(put.Put.Key)),
-            DeleteCommand delete => MayHaveRows(delete.Delete.Range),
-            TransactionCommand own => own.Transaction.Written().Exists(MayHaveRows),
-            _ => false,
+            PutCommand put => new([], [put.Put], []),
+            DeleteCommand delete => new([], [delete.Delete], []),
+            TransactionCommand own => own.Transaction,
+
+            // No row has a lease, and an import needs a store without keys.
+            LeaseGrantCommand
+            or LeaseRevokeCommand
+            or LeaseRenewCommand
+            or LeaseExpireCommand
+            or CompactCommand
+            or AlarmCommand
+            or AuthCommand
+            or AuthenticateCommand
+            or AuditNoteCommand
+            or ImportStep
+            or TokenUseCommand => null,
+            _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
     private static bool MayHaveRows(KeyRange range) =>
