@@ -23,12 +23,6 @@ public static class LoomDbContextExtensions
     /// then. In a transaction, its writes commit with that transaction. It must not use the context.</param>
     /// <param name="cancellationToken">Stops the waiting, not a commit that was sent.</param>
     /// <returns>The number of rows that were written.</returns>
-    /// <example>
-    /// <code>
-    /// db.Orders.Add(order);
-    /// await db.SaveChangesAsync(t => t.Enqueue(emails, new SendReceipt(order.Id)));
-    /// </code>
-    /// </example>
     public static async Task<int> SaveChangesAsync(
         this DbContext context,
         Action<LoomTransaction> addWrites,
