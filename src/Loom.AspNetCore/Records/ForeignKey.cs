@@ -159,23 +159,13 @@ internal sealed class ForeignKey
     private static MemberShape? ColumnOf(MapShape table, string name) =>
         table.Versions.GetValueOrDefault(1)?.Types[0].Members?.FirstOrDefault(one => one.Name == name);
 
-    private static string FormOf(MapShape table, string column) =>
-        (
-            ColumnOf(table, column) is { Type: { } type } ? table.Versions[1].Types[type].Forms[^1].TrimEnd('?') : ""
-        ) switch
-        {
-            string form when ShapeForms.IsInteger(form) || form == ShapeForms.EnumByNumber => KeyForms.Integer,
-            nameof(Boolean) => KeyForms.Bool,
-            nameof(Guid) => KeyForms.Guid,
-            nameof(DateOnly) => KeyForms.Date,
-            nameof(DateTime) or nameof(DateTimeOffset) => KeyForms.Time,
-            nameof(Decimal) => KeyForms.Decimal,
-            nameof(Double) => KeyForms.Double,
-            nameof(Single) => KeyForms.Float,
-            nameof(TimeSpan) => KeyForms.Duration,
-            nameof(TimeOnly) => KeyForms.TimeOfDay,
-            _ => KeyForms.String,
-        };
+    private static string FormOf(MapShape table, string column)
+    {
+        string stored = ColumnOf(table, column) is { Type: { } type }
+            ? table.Versions[1].Types[type].Forms[^1].TrimEnd('?')
+            : "";
+        return stored == ShapeForms.EnumByNumber ? KeyForms.Integer : QueryPlace.KeyFormOf(stored) ?? KeyForms.String;
+    }
 
     /// <summary>Returns the term that reads a column. A row that is older than the column has its default.</summary>
     private static Term TermOf(MapShape table, string column, string form)

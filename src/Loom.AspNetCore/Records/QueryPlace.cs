@@ -23,9 +23,12 @@ internal sealed record QueryPlace(Term Term, TypeShape? Type = null)
 
     /// <summary>Returns the form in which a term reads the stored type, or null if that is no single value.</summary>
     public string? FormToRead() =>
-        StoredForm switch
+        StoredForm is null ? null : KeyFormOf(StoredForm) ?? (IsEnum ? KeyForms.Integer : null);
+
+    /// <summary>Returns the form in which a term reads a stored type other than an enum, or null if that is no single value.</summary>
+    public static string? KeyFormOf(string storedForm) =>
+        storedForm switch
         {
-            null => null,
             nameof(String) or nameof(Char) or nameof(Uri) => KeyForms.String,
             nameof(Boolean) => KeyForms.Bool,
             nameof(Guid) => KeyForms.Guid,
@@ -36,6 +39,6 @@ internal sealed record QueryPlace(Term Term, TypeShape? Type = null)
             nameof(Single) => KeyForms.Float,
             nameof(TimeSpan) => KeyForms.Duration,
             nameof(TimeOnly) => KeyForms.TimeOfDay,
-            var other => IsEnum || ShapeForms.IsInteger(other) ? KeyForms.Integer : null,
+            _ => ShapeForms.IsInteger(storedForm) ? KeyForms.Integer : null,
         };
 }
