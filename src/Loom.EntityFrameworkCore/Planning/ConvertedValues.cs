@@ -9,7 +9,8 @@ internal static class ConvertedValues
 {
     public static void RequireComputable(SqlBinaryExpression binary)
     {
-        (SqlExpression left, SqlExpression right) = (binary.Left, binary.Right);
+        SqlExpression left = binary.Left;
+        SqlExpression right = binary.Right;
         if (binary.Type == typeof(string))
         {
             return;

@@ -35,21 +35,34 @@ internal static class LostTables
                 added.Length > 0
                 && !accounted.Contains(name)
                 && MapShape.Read(shape.Value.Span)?.Table?.Contexts?.Contains(context.GetType().Name) == true
-                && database
-                    .Store.Range(
-                        new RangeQuery(map.Records)
-                        {
-                            Limit = 1,
-                            KeysOnly = true,
-                            SkipsCount = true,
-                        }
-                    )
-                    .KeyValues.Count > 0
+                && HasRows(database, map)
             )
             {
-                string arguments = schema is null ? $"\"{name}\"" : $"\"{name[(schema.Length + 1)..]}\", \"{schema}\"";
-                yield return $"The model loses the table {name} and has new tables or columns ({string.Join(", ", added.Take(5).Select(one => one.Name))}). If its data is still needed, keep its mapping, and its name with ToTable({arguments}){(schema is null && context.Model.GetDefaultSchema() is not null ? " and without HasDefaultSchema" : "")}. The join table of a many-to-many relationship gets that in UsingEntity. If {name} is no longer needed, say so with modelBuilder.HasRemovedTables(\"{name}\").";
+                yield return Describe(name, schema, added, context.Model.GetDefaultSchema() is not null);
             }
         }
+    }
+
+    private static bool HasRows(LoomDatabase database, MapKeys map)
+    {
+        RangeQuery first = new(map.Records)
+        {
+            Limit = 1,
+            KeysOnly = true,
+            SkipsCount = true,
+        };
+        return database.Store.Range(first).KeyValues.Count > 0;
+    }
+
+    private static string Describe(string lost, string? schema, Table[] added, bool hasDefaultSchema)
+    {
+        string others = string.Join(", ", added.Take(5).Select(one => one.Name));
+
+        // No argument of ToTable takes a table out of the default schema.
+        string keep =
+            schema is not null ? $"ToTable(\"{lost[(schema.Length + 1)..]}\", \"{schema}\")"
+            : hasDefaultSchema ? $"ToTable(\"{lost}\") and without HasDefaultSchema"
+            : $"ToTable(\"{lost}\")";
+        return $"The model loses the table {lost} and has new tables or columns ({others}). If its data is still needed, keep its mapping, and its name with {keep}. The join table of a many-to-many relationship gets that in UsingEntity. If {lost} is no longer needed, say so with modelBuilder.HasRemovedTables(\"{lost}\").";
     }
 }

@@ -165,7 +165,9 @@ internal sealed class OpenTransaction(LoomDatabase database, IsolationLevel leve
 
         long total = rows.Bytes + ((long)BytesBesideRow * rows.Count) + ofAdded + superseded;
         memory.Change(total - chargedBytes);
-        (chargedBytes, addedBytes, supersededBytes) = (total, ofAdded, superseded);
+        chargedBytes = total;
+        addedBytes = ofAdded;
+        supersededBytes = superseded;
     }
 
     private int PositionOf(string name) =>

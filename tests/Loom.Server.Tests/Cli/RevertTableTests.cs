@@ -16,7 +16,8 @@ internal sealed class RevertTableTests : WithTables
     [Test]
     public async Task A_delete_with_its_cascade_comes_back_and_can_be_undone()
     {
-        (long good, string[] before) = (Now, All());
+        long good = Now;
+        string[] before = All();
         await SaveAsync(new DeleteOperation(new MapKeys(Orders).Records), DeleteRow(Lines, 1));
         string[] wrong = All();
 
@@ -29,7 +30,8 @@ internal sealed class RevertTableTests : WithTables
     [Test]
     public async Task A_row_does_not_come_back_without_its_parent()
     {
-        (long good, string[] before) = (Now, All());
+        long good = Now;
+        string[] before = All();
         await SaveAsync(DeleteRow(Lines, 1));
         await SaveAsync(DeleteRow(Orders, 1));
 
@@ -45,7 +47,8 @@ internal sealed class RevertTableTests : WithTables
     public async Task A_row_stays_while_a_later_one_refers_to_it([Values] bool byAlternateKey)
     {
         await AddNotesAsync();
-        (long good, string[] before) = (Now, All());
+        long good = Now;
+        string[] before = All();
         await SaveAsync(Order(3));
         await SaveAsync(byAlternateKey ? PutRow("shop/Notes", 1, "{'Id':1,'Code':'c3'}") : Line(3, 3));
 
@@ -90,7 +93,8 @@ internal sealed class RevertTableTests : WithTables
             PutRow(People, 2, "{'Id':2,'Boss':1}"),
             PutRow(People, 3, "{'Id':3,'Boss':3}")
         );
-        (long good, string[] before) = (Now, All());
+        long good = Now;
+        string[] before = All();
         await SaveAsync(new DeleteOperation(new MapKeys(People).Records));
 
         await RevertAsync(0, $"{People} --map --rev {good} --split");
@@ -139,7 +143,8 @@ internal sealed class RevertTableTests : WithTables
     [Test]
     public async Task The_rows_of_a_deleted_database_come_back_for_the_application_to_define_again()
     {
-        (long good, string[] before) = (Now, All());
+        long good = Now;
+        string[] before = All();
         await Node.Store.DropShapeAsync(Orders);
         await Node.Store.DropShapeAsync(Lines);
         await Node.Store.DeleteAsync(KeyRange.Prefix("shop/"));

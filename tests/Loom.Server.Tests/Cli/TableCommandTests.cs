@@ -85,7 +85,8 @@ internal sealed class TableCommandTests : WithTables
             file,
             (await OutputAsync("export", Orders)).Replace("c2", "c3", StringComparison.Ordinal)
         );
-        (long revision, byte[] shape) = (Now, await Node.Store.ShapeOfAsync(Orders));
+        long revision = Now;
+        byte[] shape = await Node.Store.ShapeOfAsync(Orders);
         CommandRun[] runs =
         [
             await CorrectAsync(Orders, "1", "{}"),

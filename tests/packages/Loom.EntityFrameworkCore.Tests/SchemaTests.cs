@@ -1,7 +1,9 @@
 using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Tests.Support;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata.Builders;
+using Microsoft.EntityFrameworkCore.Migrations;
 using NUnit.Framework;
 using Bag = System.Collections.Generic.Dictionary<string, object?>;
 
@@ -173,6 +175,16 @@ public sealed class SchemaTests : ShopTests
             StoredIndex index = StoredIndex.ReadAll(await Store.RangeAsync(StoredIndex.Query(map.Records))).Single();
             await Store.TransactAsync(new([], [IndexOperation.Of(IndexAction.Drop, map, index.Id)], []));
         }
+    }
+
+    /// <summary><c>dotnet ef migrations list</c> prints each migration by this name.</summary>
+    [Test]
+    public void The_model_is_listed_as_a_migration_that_the_tools_can_name()
+    {
+        ShopDb db = Open();
+        IMigrationsIdGenerator ids = db.GetService<IMigrationsIdGenerator>();
+
+        Assert.That(db.Database.GetMigrations().Select(ids.GetName), Is.EqualTo(["Model"]));
     }
 
     [Test]
