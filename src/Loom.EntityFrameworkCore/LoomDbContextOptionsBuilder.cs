@@ -25,6 +25,10 @@ public sealed class LoomDbContextOptionsBuilder
         return With(options => options.WithMaxQueryBytes(bytes));
     }
 
+    /// <summary>Sets which writes of other servers the context's queries must see. The default is <see cref="QueryFreshness.Latest"/>.</summary>
+    public LoomDbContextOptionsBuilder UseFreshness(QueryFreshness freshness) =>
+        With(options => options.WithFreshness(freshness));
+
     /// <summary>
     /// Retries a query or a <c>SaveChanges</c> that has failed with a transient error, as during an election. A write whose
     /// outcome is unknown is never retried.

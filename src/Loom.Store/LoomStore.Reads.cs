@@ -131,11 +131,12 @@ public sealed partial class LoomStore
 
     /// <inheritdoc/>
     public ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
-        TransactionReads.WatchCurrentAsync(NewestRevisionAsync(cancellationToken));
+        TransactionReads.WatchCurrentAsync(RevisionAsync(ReadConsistency.Linearizable, cancellationToken));
 
-    private async ValueTask<Revision> NewestRevisionAsync(CancellationToken cancellationToken)
+    /// <summary>Waits until this replica has a consistency, and returns its revision.</summary>
+    internal async ValueTask<Revision> RevisionAsync(ReadConsistency consistency, CancellationToken cancellationToken)
     {
-        await Access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
+        await Access.WaitAsync(consistency, cancellationToken).ConfigureAwait(false);
         Access.RequireUser();
         Revision now = new(Replica.Machine.Revision);
         return TransactionReads.Current?.Pin(this, now) ?? now;

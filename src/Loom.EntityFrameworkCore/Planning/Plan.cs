@@ -53,6 +53,8 @@ internal sealed class Plan
         ReadsOneRow = context.ReadsOneRow is [true];
         MayRepeatTarget = select.Tables.Count > 1;
         RunsInSteps = tags.Contains(InStepsTag);
+        Freshness = QueryFreshness.OfTags(tags);
+        Tables = [.. context.Tables];
 
         Eval[] ProjectTarget(Scope scope)
         {
@@ -84,6 +86,12 @@ internal sealed class Plan
     public bool MayRepeatTarget { get; }
 
     public bool RunsInSteps { get; }
+
+    /// <summary>The freshness that the query asks for, or null for that of its context.</summary>
+    public QueryFreshness? Freshness { get; }
+
+    /// <summary>The tables that it reads.</summary>
+    public Table[] Tables { get; }
 
     /// <summary>Whether its last run was too long for a thread of the pool, so that the next starts on another at once.</summary>
     public bool WasLong { get; set; }

@@ -1,5 +1,6 @@
 using System.Linq.Expressions;
 using System.Text;
+using Loom.EntityFrameworkCore.Tables;
 using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
 
 namespace Loom.EntityFrameworkCore.Planning;
@@ -23,6 +24,8 @@ internal sealed class PlanContext
 
     /// <summary>For each read of a table, whether it is that of one row by its primary key.</summary>
     public List<bool> ReadsOneRow { get; } = [];
+
+    public HashSet<Table> Tables { get; } = [];
 
     /// <summary>The plan for people, as comments of SQL.</summary>
     public string Text => text.ToString();

@@ -27,6 +27,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
             return OfSubquery();
         }
 
+        Context.Tables.Add(stored);
         Source search = OfTable(stored);
         if (table.Alias != Context.TargetAlias)
         {

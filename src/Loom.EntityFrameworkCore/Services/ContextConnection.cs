@@ -3,6 +3,7 @@ using Loom.Core.Transactions;
 using Loom.EntityFrameworkCore.Ado;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Schema;
+using Loom.EntityFrameworkCore.Transactions;
 using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Loom.EntityFrameworkCore.Services;
@@ -12,6 +13,10 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
     : RelationalConnection(dependencies)
 {
     private readonly LoomOptionsExtension options = dependencies.ContextOptions.FindExtension<LoomOptionsExtension>()!;
+
+    private ContextReads? reads;
+
+    public ContextReads Reads => reads ??= new(options.Freshness);
 
     public LoomConnection Loom =>
         DbConnection as LoomConnection
@@ -59,6 +64,20 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
     public Task<bool> IsCurrentAsync(CancellationToken ct) =>
         DbErrors.TranslateAsync(() => Schema.IsCurrentAsync(Context, Loom.LimitsOf(CommandTimeout, ct)));
 
+    /// <summary>A context that returns to its pool must not pass its barrier or its freshness on to the next request.</summary>
+    protected override void ResetState(bool disposeDbConnection)
+    {
+        reads = null;
+        base.ResetState(disposeDbConnection);
+    }
+
+    /// <inheritdoc cref="ResetState"/>
+    protected override ValueTask ResetStateAsync(bool disposeDbConnection)
+    {
+        reads = null;
+        return base.ResetStateAsync(disposeDbConnection);
+    }
+
     protected override DbConnection CreateDbConnection() =>
         new LoomConnection(
             options.Database ?? throw new InvalidOperationException("The context has no store. Call UseLoom(store).")
@@ -95,6 +114,7 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
         loom.MaxQueryBytes = options.MaxQueryBytes;
         loom.CommitTimeout = CommandTimeout;
         loom.Session.Redefine = Redefine;
+        loom.Session.Reads = Reads;
         return !Schema.IsDefined(Context.Model);
     }
 }

@@ -18,12 +18,15 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension
     {
         Database = other.Database;
         MaxQueryBytes = other.MaxQueryBytes;
+        Freshness = other.Freshness;
         chosenMode = other.chosenMode;
     }
 
     public LoomDatabase? Database { get; private set; }
 
     public long MaxQueryBytes { get; private set; } = QueryMeter.DefaultMaxBytes;
+
+    public QueryFreshness Freshness { get; private set; }
 
     /// <summary>With a parameter for each element, EF Core would build and keep a plan for each length of a list.</summary>
     public override ParameterTranslationMode ParameterizedCollectionMode =>
@@ -39,6 +42,8 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension
     }
 
     public LoomOptionsExtension WithMaxQueryBytes(long bytes) => new(this) { MaxQueryBytes = bytes };
+
+    public LoomOptionsExtension WithFreshness(QueryFreshness freshness) => new(this) { Freshness = freshness };
 
     public override RelationalOptionsExtension WithUseParameterizedCollectionMode(
         ParameterTranslationMode parameterizedCollectionMode

@@ -2,6 +2,7 @@ using System.Data;
 using Loom.Core.Transactions;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
 using Loom.EntityFrameworkCore.Writes;
 
 namespace Loom.EntityFrameworkCore.Transactions;
@@ -16,8 +17,20 @@ internal sealed class DbSession(LoomDatabase database)
     /// <summary>Defines the tables of the context that uses the connection again, after one of them was deleted.</summary>
     public Func<CancellationToken, Task>? Redefine { get; set; }
 
-    /// <summary>Returns the tables as the next query sees them. They have every write that was acknowledged before.</summary>
-    public async ValueTask<Func<QueryMeter, RowView>> OpenAsync(CancellationToken ct)
+    /// <summary>The freshness of the context that uses the connection.</summary>
+    public ContextReads Reads { get; set; } = new(QueryFreshness.Latest);
+
+    /// <summary>Returns the tables as the next statement sees them. They have every write that was acknowledged before.</summary>
+    public ValueTask<Func<QueryMeter, RowView>> OpenAsync(CancellationToken ct) =>
+        OpenAsync([], QueryFreshness.Latest, ct);
+
+    /// <summary>Returns the tables as the next query sees them. In a transaction, its isolation level decides that.</summary>
+    /// <inheritdoc cref="ContextReads.WaitAsync" path="/param"/>
+    public async ValueTask<Func<QueryMeter, RowView>> OpenAsync(
+        Table[] tables,
+        QueryFreshness? asked,
+        CancellationToken ct
+    )
     {
         ThrowIfInFunction();
         if (Transaction is { } open)
@@ -25,7 +38,7 @@ internal sealed class DbSession(LoomDatabase database)
             return await open.OpenAsync(ct).ConfigureAwait(false);
         }
 
-        Revision revision = await database.Store.ReadBarrierAsync(ct).ConfigureAwait(false);
+        Revision revision = await Reads.WaitAsync(database, tables, asked, ct).ConfigureAwait(false);
         return meter => new(new(database, revision, meter), Changes.None);
     }
 
