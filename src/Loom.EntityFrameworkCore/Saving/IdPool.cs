@@ -56,6 +56,33 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
             : block.Next;
     }
 
+    /// <summary>Returns the last number that the counter of a column has given, or null if it has given none.</summary>
+    public async Task<long?> LastAsync(TableColumn column)
+    {
+        long counter = await ReadCounterAsync(column).ConfigureAwait(false);
+        return counter == 0 ? null
+            : column.Default.Sequence is { } sequence
+                ? sequence.StartValue + ((counter - StrideOf(column)) * Math.Sign(sequence.IncrementBy))
+            : counter;
+    }
+
+    /// <summary>Moves the counter of a column beyond numbers that were given elsewhere. A sequence may count down.</summary>
+    public async Task SkipAsync(TableColumn column, long lowest, long highest)
+    {
+        long needed = column.Default.Sequence is { } sequence
+            ? checked(
+                (sequence.IncrementBy > 0 ? highest - sequence.StartValue : sequence.StartValue - lowest)
+                + StrideOf(column)
+            )
+            : highest;
+        long counter = await ReadCounterAsync(column).ConfigureAwait(false);
+        if (needed > counter)
+        {
+            PutOperation add = new(KeyOf(column), StoredNumber.Write(needed - counter)) { Adds = true };
+            await SendAsync(new([], [add], [])).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>The counter of a sequence is the distance from its start, so that a changed increment repeats no number.</summary>
     private static long StrideOf(TableColumn column) => Math.Abs((long)(column.Default.Sequence?.IncrementBy ?? 1));
 
@@ -85,11 +112,21 @@ internal sealed class IdPool(LoomDatabase database, CommandLimits limits)
             : $"{database.Name}/{Table.Of(first.Source.Table).Name}/{first.Name}";
     }
 
+    private byte[] KeyOf(TableColumn column) => KeyText.Bytes(IdBlocks.KeyOf(NameOf(column)));
+
+    private async Task<long> ReadCounterAsync(TableColumn column)
+    {
+        RangeResult read = await database
+            .Store.RangeAsync(new(KeyRange.Single(KeyOf(column))), ReadConsistency.Linearizable, limits.Token)
+            .ConfigureAwait(false);
+        return read.KeyValues is [KeyValue counter] ? StoredNumber.Read(counter.Value.Span) ?? 0 : 0;
+    }
+
     /// <summary>Draws numbers above the counter and above the highest key, so that rows with given ids need no setval.</summary>
     private async Task<(long First, long Last)> DrawAsync(TableColumn column, int rows)
     {
         long count = rows * StrideOf(column);
-        byte[] key = KeyText.Bytes(IdBlocks.KeyOf(NameOf(column)));
+        byte[] key = KeyOf(column);
         while (true)
         {
             TransactionResult drawn = await SendAsync(new([], [Add(count)], [])).ConfigureAwait(false);

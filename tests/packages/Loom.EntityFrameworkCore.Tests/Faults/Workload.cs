@@ -27,6 +27,12 @@ internal sealed class Workload(IDbContextFactory<Books> contexts, ILoomReplica s
 
     public static async Task Main(string[] args)
     {
+        if (args is ["copy", string file, string data, string stage])
+        {
+            await Copying.CopyCrashTests.CopyAsync(file, data, Enum.Parse<LoomCopyStage>(stage));
+            return;
+        }
+
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args = args });
         builder.Logging.AddFilter("Microsoft", LogLevel.None).AddSimpleConsole(log => log.SingleLine = true);
         builder.Logging.AddConsole(log => log.LogToStandardErrorThreshold = LogLevel.Trace);
