@@ -142,6 +142,24 @@ public sealed partial class LoomStore
         return TransactionReads.Current?.Pin(this, now) ?? now;
     }
 
+    /// <summary>Reads one key at a revision of this replica, outside of any transaction's function.</summary>
+    internal KeyValue? GetAt(ReadOnlyMemory<byte> key, Revision revision) =>
+        ReadsOf(KeyRange.Single(key))
+            .At(revision.Number, (key, revision), static (get, view) => view.Find(get.key, get.revision.Number));
+
+    /// <inheritdoc cref="RecordCursor(LocalReads, RangeQuery, bool)"/>
+    internal RecordCursor OpenCursor(RangeQuery query, bool isInDiskOrder) =>
+        new(ReadsOf(query.Source.KeysBehind(query.Range)), query, isInDiskOrder);
+
+    /// <summary>Checks the caller's rights for a read of a revision that was published before. Newer rights cannot matter (rule A2).</summary>
+    private LocalReads ReadsOf(KeyRange keys)
+    {
+        CallerAccess caller = Access;
+        caller.ThrowIfClosed();
+        caller.RequireRead(caller.Auth.State, keys);
+        return caller.Replica.Reads;
+    }
+
     /// <inheritdoc cref="StoreReplica.ConfirmAsync"/>
     internal ValueTask ConfirmAsync(CancellationToken cancellationToken) => Replica.ConfirmAsync(cancellationToken);
 

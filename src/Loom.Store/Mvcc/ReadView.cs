@@ -95,15 +95,17 @@ internal readonly struct ReadView(
 
     /// <inheritdoc cref="IRecordReads.ReadEach"/>
     /// <exception cref="RecordGoneException">A record does not exist.</exception>
-    public bool ReadEach(List<RecordKey> places, byte[] buffer, Func<int, ReadOnlyMemory<byte>, bool> take)
+    public bool ReadEach(ReadOnlySpan<RecordKey> keys, byte[] buffer, Func<int, ReadOnlyMemory<byte>, bool> take)
     {
         WorkMeter? work = meter;
-        return records.ReadEach(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(places), buffer, Take);
+        int gone = -1;
+        return records.ReadEach(keys, buffer, Take) || (gone >= 0 ? throw new RecordGoneException(keys[gone]) : false);
 
         bool Take(int i, ReadOnlyMemory<byte> record)
         {
             work?.Charge(WorkMeter.RecordBytes + record.Length);
-            return record.IsEmpty ? throw new RecordGoneException(places[i]) : take(i, record);
+            gone = record.IsEmpty ? i : gone;
+            return !record.IsEmpty && take(i, record);
         }
     }
 

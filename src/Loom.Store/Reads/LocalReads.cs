@@ -119,6 +119,35 @@ internal sealed class LocalReads(LoomStateMachine machine)
         }
     }
 
+    /// <summary>Runs a read of a revision. It may run several times, so each run must start anew.</summary>
+    /// <exception cref="LoomException">The revision is compacted, or in the future.</exception>
+    public TResult At<TArgument, TResult>(long revision, TArgument argument, Func<TArgument, ReadView, TResult> read)
+    {
+        while (true)
+        {
+            StateGeneration state = machine.ServingKeys;
+            ReadView view = state.View;
+            if (revision > view.Revision || revision < view.CompactRevision)
+            {
+                throw Refusals.ToException(RangeRule.CheckRevision(revision, view));
+            }
+
+            try
+            {
+                TResult result = read(argument, view);
+                if (state.CompactRevision <= revision)
+                {
+                    return result;
+                }
+            }
+            catch (RecordGoneException exception)
+            {
+                ThrowUnlessOvertaken(state, revision, exception);
+            }
+            catch (LoomException error) when (IsReplaced(state, error)) { }
+        }
+    }
+
     /// <summary>Runs a read-only transaction at one revision. Its form must have been checked.</summary>
     /// <returns>0 on success, or the error code if one of its reads asks for a compacted or future revision.</returns>
     public LoomErrorCode Transact(

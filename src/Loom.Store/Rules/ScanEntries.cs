@@ -32,6 +32,9 @@ internal sealed class ScanEntries
     /// <summary>The places of the records of the present page.</summary>
     public List<RecordKey> Places { get; } = [];
 
+    /// <summary>The key or the position at which the present page ends, or null if it is the last page.</summary>
+    public byte[]? End { get; private set; }
+
     /// <summary>Finds the next page of a range, and returns whether it is the last.</summary>
     /// <param name="range">The range.</param>
     /// <param name="last">The key or position behind which the page starts, or null.</param>
@@ -39,6 +42,7 @@ internal sealed class ScanEntries
     public bool Find(KeyRange range, byte[]? last, int limit)
     {
         Places.Clear();
+        End = null;
         KeyRange rest =
             last is null ? range
             : isDescending ? range with { End = last }
@@ -47,6 +51,7 @@ internal sealed class ScanEntries
         {
             Collector collector = new(Places, limit);
             state.Visit(rest, revision, ref collector, isDescending);
+            End = collector.Last;
         }
         else if (index is not null && !rest.IsEmpty())
         {
@@ -61,9 +66,10 @@ internal sealed class ScanEntries
 
             state.PrefetchKeys(hashes);
             positions.ForEach(AddPlace);
+            End = positions.Count == limit ? positions[^1] : null;
         }
 
-        return Places.Count < limit;
+        return End is null;
     }
 
     /// <summary>Returns the id in the key of a record that was read for the page.</summary>
@@ -74,7 +80,8 @@ internal sealed class ScanEntries
             : throw RecordCodec.Malformed(Places[i], "belongs to another key");
 
     /// <summary>Returns the key or the position that has led to a record of the page.</summary>
-    public byte[] PositionOf(int i, ReadOnlyMemory<byte> recordKey) => isOfIndex ? positions[i] : recordKey.ToArray();
+    public ReadOnlyMemory<byte> PositionOf(int i, ReadOnlyMemory<byte> recordKey) =>
+        isOfIndex ? positions[i] : recordKey;
 
     /// <inheritdoc cref="ScanRepeats.IsFirstEntry"/>
     public bool IsFirstOfRecord(int i, ScanRange[] ranges, Evaluator evaluator) =>
@@ -109,12 +116,20 @@ internal sealed class ScanEntries
         return key.AsSpan(0, length);
     }
 
-    private readonly struct Collector(List<RecordKey> places, int limit) : IKeyVisitor
+    private struct Collector(List<RecordKey> places, int limit) : IKeyVisitor
     {
+        public byte[]? Last { get; private set; }
+
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
             places.Add(head.At);
-            return places.Count < limit;
+            if (places.Count < limit)
+            {
+                return true;
+            }
+
+            Last = key.ToArray();
+            return false;
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using Loom.Core.Model;
 using Loom.Store.Mvcc;
 
@@ -88,7 +89,7 @@ internal sealed class ScanStep
             KeyRange keys = request.Ranges[range].Keys;
             bool isLastPage = entries.Find(keys, last, page);
             isRangeDone = false;
-            bool hasReadAll = state.ReadEach(entries.Places, buffer, Take);
+            bool hasReadAll = state.ReadEach(CollectionsMarshal.AsSpan(entries.Places), buffer, Take);
             if (isRangeDone || (isLastPage && hasReadAll))
             {
                 range++;
@@ -134,7 +135,7 @@ internal sealed class ScanStep
         bool goesOn = !isRangeDone && !IsFull;
         if (!goesOn || i == entries.Places.Count - 1)
         {
-            last = entries.PositionOf(i, key);
+            last = entries.PositionOf(i, key).ToArray();
         }
 
         return goesOn;

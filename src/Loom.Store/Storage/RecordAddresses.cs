@@ -157,6 +157,15 @@ internal sealed class RecordAddresses
         }
     }
 
+    /// <summary>Has the CPU fetch what <see cref="Find"/> will read for a record.</summary>
+    public void Expect(RecordKey key)
+    {
+        (long id, ushort sub) = Split(key);
+        ulong hash = Hash(id, sub);
+        Slot[] slots = Volatile.Read(ref parts[PartOf(hash)]);
+        Prefetch.Line(in slots[First(hash, id, sub, slots)].Id);
+    }
+
     /// <summary>Sets or replaces the address of a record. Only the writer's thread may call it.</summary>
     public void Set(RecordKey key, long address)
     {

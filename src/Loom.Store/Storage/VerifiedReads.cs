@@ -34,6 +34,11 @@ internal sealed class VerifiedReads(
     /// <summary>The max number of records that a scan reads ahead from the disk. Their sizes are not known before.</summary>
     private const int MaxAhead = 16;
 
+    private const int PrefetchedRecords = 4;
+
+    /// <summary>How far a read of neighbors goes beyond the start of the last one, whose size is not known before.</summary>
+    private const int LastRecordBytes = 2 << 10;
+
     [ThreadStatic]
     private static RecordWindow? scanWindow;
 
@@ -81,22 +86,30 @@ internal sealed class VerifiedReads(
     {
         errors.ThrowIfEnded();
         scanWindow?.Clear();
-        Span<long> places = stackalloc long[MaxAhead];
-        for (int at = 0; at < keys.Length; at += MaxAhead)
+        Span<long> places = stackalloc long[Width];
+        Queue<Task<FoundRecord>>? ahead = null;
+        for (int at = 0; at < keys.Length; at += Width)
         {
-            ReadOnlySpan<RecordKey> some = keys.Slice(at, Math.Min(MaxAhead, keys.Length - at));
+            ReadOnlySpan<RecordKey> some = keys.Slice(at, Math.Min(Width, keys.Length - at));
+            foreach (RecordKey key in some)
+            {
+                addresses.Expect(key);
+            }
+
             for (int i = 0; i < some.Length; i++)
             {
                 places[i] = addresses.Find(some[i]);
             }
 
-            memory.Prefetch(places[0]);
-            Task<FoundRecord>[]? ahead = null;
-            for (int i = 0; i < some.Length; i++)
+            for (int i = 0, fetched = 0; i < some.Length; i++)
             {
-                // The next record arrives in the CPU's cache while this one is evaluated.
-                memory.Prefetch(places[Math.Min(i + 1, some.Length - 1)], lines: 8);
-                if (!take(at + i, ReadNext(some[i..], places[i..some.Length], buffer, ref ahead)))
+                // The next records arrive in the CPU's cache while this one is evaluated.
+                for (; fetched < Math.Min(i + PrefetchedRecords, some.Length); fetched++)
+                {
+                    memory.Prefetch(places[fetched]);
+                }
+
+                if (!take(at + i, ReadNext(some[i], places[i..some.Length], buffer, ref ahead)))
                 {
                     return false;
                 }
@@ -111,13 +124,16 @@ internal sealed class VerifiedReads(
     /// A record never changes, so an intact copy at its old address is still valid. In every other case it falls back
     /// to the ordinary read, which repairs damage and joins pieces.
     /// </remarks>
-    public ReadOnlyMemory<byte> Read(RecordKey key, long place, RecordWindow window)
+    public ReadOnlyMemory<byte> Read(RecordKey key, long place, RecordWindow window) =>
+        Read(key, place, window, WindowBytes);
+
+    private ReadOnlyMemory<byte> Read(RecordKey key, long place, RecordWindow window, int windowBytes)
     {
         errors.ThrowIfEnded();
         int room = memory.RoomAt(place);
         if (place != 0 && window.At(place).Length < LoggedRecord.RecordOffset)
         {
-            Fill(place, window.MoveTo(place, Math.Min(room, WindowBytes)));
+            Fill(place, window.MoveTo(place, Math.Min(room, windowBytes)));
         }
 
         int length = LoggedRecord.RecordOffset + LoggedRecord.RecordBytes(window.At(place).Span, room);
@@ -126,7 +142,7 @@ internal sealed class VerifiedReads(
             // Read the following header too, because the next record may be just as large.
             Fill(
                 place,
-                window.MoveTo(place, Math.Min(room, Math.Max(WindowBytes, length + 2 * LoggedRecord.RecordOffset)))
+                window.MoveTo(place, Math.Min(room, Math.Max(windowBytes, length + 2 * LoggedRecord.RecordOffset)))
             );
         }
 
@@ -188,15 +204,15 @@ internal sealed class VerifiedReads(
     }
 
     /// <summary>Reads the first of the next records of a scan, in the cheapest way that their places allow.</summary>
-    /// <param name="keys">The records.</param>
-    /// <param name="places">Their addresses.</param>
+    /// <param name="key">The first record.</param>
+    /// <param name="places">The addresses of that record and of the next ones.</param>
     /// <param name="buffer">May receive the record.</param>
-    /// <param name="ahead">The reads from the disk that were started for the last records, or null if none was needed yet.</param>
+    /// <param name="ahead">The reads from the disk that were started for these records, or null if none was needed yet.</param>
     private ReadOnlyMemory<byte> ReadNext(
-        ReadOnlySpan<RecordKey> keys,
+        RecordKey key,
         ReadOnlySpan<long> places,
         byte[] buffer,
-        ref Task<FoundRecord>[]? ahead
+        ref Queue<Task<FoundRecord>>? ahead
     )
     {
         FoundRecord found = new(buffer);
@@ -205,22 +221,44 @@ internal sealed class VerifiedReads(
             return default;
         }
 
-        if (ahead is null && !memory.TryCopy(places[0], ref found))
+        if (ahead is not { Count: > 0 } && !memory.TryCopy(places[0], ref found))
         {
-            bool hasNeighbors =
-                places.Length > 2
-                && places[1] > places[0]
-                && (ulong)(places[^1] - places[0]) < (ulong)(places.Length * NeighborBytes);
-            if (hasNeighbors || scanWindow?.At(places[0]).IsEmpty == false)
+            if (scanWindow?.At(places[0]).IsEmpty == false)
             {
-                return Read(keys[0], places[0], scanWindow ??= new());
+                return Read(key, places[0], scanWindow, LastRecordBytes);
             }
 
-            ahead = disk.TryReadCached(places[0], ref found) ? null : Array.ConvertAll(places.ToArray(), disk.Begin);
+            if (SpanOfNeighbors(places) is > 0 and int bytes)
+            {
+                return Read(key, places[0], scanWindow ??= new(), bytes + LastRecordBytes);
+            }
+
+            if (!disk.TryReadCached(places[0], ref found))
+            {
+                ahead = new(
+                    places[..Math.Min(MaxAhead, places.Length)].ToArray().Where(at => at != 0).Select(disk.Begin)
+                );
+            }
         }
 
-        found = ahead is null ? found : disk.Await(ahead[^keys.Length]);
-        return TryComplete(keys[0], places[0], found, out ReadOnlyMemory<byte> record) ? record : default;
+        found = ahead is { Count: > 0 } ? disk.Await(ahead.Dequeue()) : found;
+        return TryComplete(key, places[0], found, out ReadOnlyMemory<byte> record) ? record : default;
+    }
+
+    /// <summary>Returns the distance from the first address to the last of those that follow it closely.</summary>
+    private static int SpanOfNeighbors(ReadOnlySpan<long> places)
+    {
+        int last = 0;
+        while (
+            last + 1 < places.Length
+            && places[last + 1] - places[last] is > 0 and < NeighborBytes
+            && places[last + 1] - places[0] < WindowBytes
+        )
+        {
+            last++;
+        }
+
+        return (int)(places[last] - places[0]);
     }
 
     private void Fill(long address, Memory<byte> target)

@@ -81,7 +81,8 @@ internal ref struct JsonItems
         return at < json.Length ? at : throw Malformed();
     }
 
-    private static int EndOfValue(ReadOnlySpan<byte> json, int at)
+    /// <summary>Returns where the value ends that starts at a position.</summary>
+    public static int EndOfValue(ReadOnlySpan<byte> json, int at)
     {
         bool isEscaped = false;
         if (json[at] == '"')

@@ -112,6 +112,13 @@ internal static class StoredScalars
             return KeyPart.WriteUnsigned(checked((ulong)value.Integer));
         }
 
+        if (value.Kind == ScalarKind.Guid)
+        {
+            byte[] text = new byte[36];
+            _ = value.Guid.TryFormat(text, out _, "D");
+            return text;
+        }
+
         object? boxed = value.Kind switch
         {
             ScalarKind.Null => null,
@@ -119,7 +126,6 @@ internal static class StoredScalars
             ScalarKind.Integer => checked((long)value.Integer),
             ScalarKind.Decimal => value.Decimal,
             ScalarKind.Double => value.Double,
-            ScalarKind.Guid => value.Guid,
             ScalarKind.Date => DateOnly.FromDateTime(value.Clock),
             ScalarKind.Time => new DateTime(value.Ticks),
             ScalarKind.Duration => new TimeSpan(value.Ticks),
