@@ -48,6 +48,13 @@ public sealed class LoomDbContextOptionsBuilder
     public LoomDbContextOptionsBuilder UseQuerySplittingBehavior(QuerySplittingBehavior querySplittingBehavior) =>
         With(options => options.WithUseQuerySplittingBehavior(querySplittingBehavior));
 
+    /// <summary>
+    /// Makes <c>EF.Functions.Like</c> ignore case, as it does on SQLite, SQL Server and MySQL. Equality, <c>Contains</c> and
+    /// unique indexes remain case-sensitive.
+    /// </summary>
+    public LoomDbContextOptionsBuilder UseCaseInsensitiveLike(bool ignoresCase = true) =>
+        With(options => options.WithLikeIgnoringCase(ignoresCase));
+
     /// <summary>Compares nulls as SQL does, and not as C# does.</summary>
     public LoomDbContextOptionsBuilder UseRelationalNulls(bool useRelationalNulls = true) =>
         With(options => options.WithUseRelationalNulls(useRelationalNulls));

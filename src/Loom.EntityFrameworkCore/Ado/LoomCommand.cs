@@ -128,6 +128,13 @@ internal sealed partial class LoomCommand : DbCommand
             throw DbErrors.NoSql();
         }
 
+        if (plan.MissingIndex is { } line && Owner.Session.Database.Store.Replica.SlowQueries.RequiresIndexes)
+        {
+            throw new InvalidOperationException(
+                $"The query {plan.Form} lacks an index, so it would read a whole table, and this test store has RequiresIndexes set. Nothing was applied. Add this line to OnModelCreating: {line}"
+            );
+        }
+
         return
             CommandText == plannedText
             || CommentOrSpace().Replace(CommandText, "") == CommentOrSpace().Replace(plannedText!, "")

@@ -34,7 +34,8 @@ internal sealed class LoomEnd(DbContext context, LoomConnection connection, Canc
         from member in version.Types[0].Members ?? []
         select member.Name;
 
-    public override Task<long> CountAsync(ITable table) => ReadAsync(view => view.TryCount(Table.Of(table))!.Value);
+    public override Task<long> CountAsync(ITable table) =>
+        ReadAsync(view => view.Stored.Count(Table.Of(table).Key, PositionRange.All));
 
     /// <summary>Each step reads the latest revision, because one revision could be compacted during a long copy.</summary>
     public override async IAsyncEnumerable<object?[]> ScanAsync(IColumn[] columns)

@@ -39,6 +39,9 @@ internal sealed class Total(Aggregate aggregate, Holding memory)
     private long count;
     private object? value;
 
+    // A box for each addition would double the time of a sum of decimals.
+    private decimal? decimals;
+
     public void Add(PlanRun run)
     {
         if (
@@ -57,6 +60,9 @@ internal sealed class Total(Aggregate aggregate, Holding memory)
         count++;
         switch (aggregate.Kind)
         {
+            case AggregateKind.Sum or AggregateKind.Average when next is decimal amount:
+                decimals = (decimals ?? 0) + amount;
+                break;
             case AggregateKind.Sum or AggregateKind.Average:
                 next = next is float single ? (double)single : next;
                 value = value is null ? next : Operators.Compute(ExpressionType.Add, value, next);
@@ -74,14 +80,19 @@ internal sealed class Total(Aggregate aggregate, Holding memory)
     }
 
     public object? Result(PlanRun run) =>
-        (aggregate.Kind, value) switch
+        (aggregate.Kind, Folded()) switch
         {
             (AggregateKind.Count, _) => count,
             (AggregateKind.Join, _) => JoinTexts(run),
             (AggregateKind.Average, decimal sum) => sum / count,
-            (AggregateKind.Average, not null) => Values.AsDouble(value) / count,
-            _ => value,
+            (AggregateKind.Average, { } sum) => Values.AsDouble(sum) / count,
+            (_, var other) => other,
         };
+
+    private object? Folded() =>
+        decimals is not { } sum ? value
+        : value is null ? sum
+        : Operators.Compute(ExpressionType.Add, value, sum);
 
     private string JoinTexts(PlanRun run)
     {

@@ -13,13 +13,14 @@ internal sealed record Grouping(Cursor Input, int[] Slots, Eval[] Keys, Aggregat
     {
         using Holding memory = new(run.Meter);
         OrderedDictionary<object, (object?[] First, Total[] Totals)> groups = new(ValueEquality.Instance);
-        object?[] none = [];
+        object?[] key = new object?[Keys.Length];
         foreach (bool _ in Input(run))
         {
-            object?[] key = Keys.Length == 0 ? none : run.Evaluate(Keys);
+            run.RowsUsed++;
+            run.Evaluate(Keys, key);
             if (!groups.TryGetValue(key, out (object?[] First, Total[] Totals) group))
             {
-                groups[key] = group = (run.Save(Slots), NewTotals(memory));
+                groups[key.Clone()] = group = (run.Save(Slots), NewTotals(memory));
                 memory.Add(96 + (96L * Aggregates.Length) + Values.Weigh(key) + Values.Weigh(group.First));
             }
 
@@ -31,7 +32,7 @@ internal sealed record Grouping(Cursor Input, int[] Slots, Eval[] Keys, Aggregat
 
         if (Keys.Length == 0 && groups.Count == 0)
         {
-            groups[none] = (new object?[Slots.Length], NewTotals(memory));
+            groups[key] = (new object?[Slots.Length], NewTotals(memory));
         }
 
         foreach ((object?[] first, Total[] totals) in groups.Values)

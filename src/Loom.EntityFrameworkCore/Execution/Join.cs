@@ -26,6 +26,7 @@ internal sealed record Join(Cursor Input, Source Table, int Slot, Func<PlanRun, 
             foreach (object row in all ?? Table(run))
             {
                 run.Meter.Tick();
+                run.RowsRead[Slot]++;
                 run.Slots[Slot] = row;
                 if (Matches?.Invoke(run) != false)
                 {
@@ -55,8 +56,8 @@ internal sealed record Join(Cursor Input, Source Table, int Slot, Func<PlanRun, 
         List<object> all = [];
         foreach (object row in Table(run))
         {
-            memory.Add(32 + Values.Weigh(row));
-            all.Add(row);
+            all.Add(run.Keep(Slot, row));
+            memory.Add(32 + Values.Weigh(all[^1]));
         }
 
         return all;

@@ -32,6 +32,8 @@ internal static class Operators
     {
         switch (left, right)
         {
+            case (decimal a, decimal b):
+                return Apply(op, a, b);
             case (string, _) or (_, string):
                 return Texts.Concat(Values.AsText(left), Values.AsText(right));
             case (bool a, bool b):

@@ -1,5 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Tables;
 
 namespace Loom.EntityFrameworkCore.Execution;
 
@@ -20,15 +22,24 @@ internal delegate IEnumerable<bool> Cursor(PlanRun run);
 /// Each table and each aggregate of the whole statement has a slot for its present row or value. So a subquery reads the
 /// rows of its outer query as it reads its own.
 /// </remarks>
-internal sealed class PlanRun(RowView view, object?[] arguments, int slots, int memos)
+internal sealed class PlanRun(RowView view, object?[] arguments, TableRead?[] reads, int memos)
 {
     public RowView View => view;
 
-    public QueryMeter Meter => view.Stored.Meter;
+    public QueryMeter Meter { get; } = view.Stored.Meter;
 
     public object?[] Arguments => arguments;
 
-    public object?[] Slots { get; } = new object?[slots];
+    public object?[] Slots { get; } = new object?[reads.Length];
+
+    /// <summary>For each slot, what the statement needs of its stored table, or null if it holds something else.</summary>
+    public TableRead?[] Reads => reads;
+
+    /// <summary>How many rows each slot has held.</summary>
+    public long[] RowsRead { get; } = new long[reads.Length];
+
+    /// <summary>How many rows the statement has returned, skipped or grouped.</summary>
+    public long RowsUsed { get; set; }
 
     /// <summary>What is computed once for the whole run, such as the result of a subquery or a hash table.</summary>
     public object?[] Memos { get; } = new object?[memos];
@@ -42,13 +53,21 @@ internal sealed class PlanRun(RowView view, object?[] arguments, int slots, int 
     public object?[] Evaluate(Eval[] all)
     {
         object?[] values = new object?[all.Length];
-        for (int i = 0; i < values.Length; i++)
+        Evaluate(all, values);
+        return values;
+    }
+
+    public void Evaluate(Eval[] all, object?[] values)
+    {
+        for (int i = 0; i < all.Length; i++)
         {
             values[i] = all[i](this);
         }
-
-        return values;
     }
+
+    /// <summary>Returns a row of a slot as an object that stays valid. A scan only lends its rows.</summary>
+    [return: NotNullIfNotNull(nameof(row))]
+    public object? Keep(int slot, object? row) => row is TableRow stored ? reads[slot]!.Keep(stored) : row;
 
     /// <summary>Returns the present rows of some slots, for an operator that comes back to them later.</summary>
     public object?[] Save(int[] some)
@@ -56,7 +75,7 @@ internal sealed class PlanRun(RowView view, object?[] arguments, int slots, int 
         object?[] saved = new object?[some.Length];
         for (int i = 0; i < some.Length; i++)
         {
-            saved[i] = Slots[some[i]];
+            saved[i] = Keep(some[i], Slots[some[i]]);
         }
 
         return saved;

@@ -1,15 +1,17 @@
 using System.Text;
 using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
 
 namespace Loom.EntityFrameworkCore.Execution;
 
 /// <summary>Reads the part of a key or an index in which the wanted rows lie. It may return more, so each is tested again.</summary>
+/// <param name="Table">What the statement needs of the table.</param>
 /// <param name="Index">The key or the index.</param>
 /// <param name="Equal">The values of its first columns.</param>
 /// <param name="MatchesNull">For each of those, whether a null finds the rows that have a null, and not none.</param>
-internal sealed record Seek(TableIndex Index, Eval[] Equal, bool[] MatchesNull)
+internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, bool[] MatchesNull)
 {
     /// <summary>Each value that is not null sorts at or behind this byte.</summary>
     private const byte BehindNull = 2;
@@ -28,33 +30,90 @@ internal sealed record Seek(TableIndex Index, Eval[] Equal, bool[] MatchesNull)
 
     public bool IsDescending { get; init; }
 
+    /// <summary>How many rows the query will probably take, or null if it takes all.</summary>
+    public Func<PlanRun, long>? Wanted { get; init; }
+
+    /// <summary>Returns the rows. Each is valid until the next.</summary>
     public IEnumerable<object> Rows(PlanRun run)
     {
         object?[] equal = run.Evaluate(Equal);
+        return FindsNothing(equal) ? [] : TryCover(run, equal) ?? Read(run, equal);
+    }
+
+    public bool FindsNothing(object?[] equal)
+    {
         for (int i = 0; i < equal.Length; i++)
         {
             if (equal[i] is null && (!MatchesNull[i] || Index.IsKey))
             {
-                return [];
+                return true;
             }
         }
 
-        if (List is not null)
+        return false;
+    }
+
+    /// <summary>Only counts the rows, if the statement reads no other columns than those whose values it seeks.</summary>
+    public IEnumerable<object>? TryCover(PlanRun run, object?[] equal)
+    {
+        if (equal.Length == 0 || Table.IsTarget || (Index.IsKey && equal.Length == Index.Columns.Length))
         {
-            IEnumerable<object> listed = ((HashSet<object?>)List(run)!)
-                .OfType<object>()
-                .Order(Values.Order)
-                .OfType<object>();
-            return listed.SelectMany(value => run.View.Find(Index, [.. equal, value]));
+            return null;
         }
 
+        foreach (TableColumn column in Table.Columns)
+        {
+            if (Array.IndexOf(Index.Columns, column, 0, equal.Length) < 0)
+            {
+                return null;
+            }
+        }
+
+        // Equal values of other types can differ, as 1.0 and 1.00 do.
+        if (!Array.TrueForAll(equal, value => value is int or long or short or Guid) || !AreWholeOrGuids(equal.Length))
+        {
+            return null;
+        }
+
+        return run.View.TryCount(Index, Index.RangeOf(equal)) switch
+        {
+            null => null,
+            0 => [],
+            long count => Enumerable.Repeat(
+                TableRow.OfValues(Table.Table, Index.Columns, equal).Decode(Table.Columns),
+                checked((int)count)
+            ),
+        };
+    }
+
+    /// <summary>Reads the rows that have these values in the first columns.</summary>
+    public IEnumerable<object> Read(PlanRun run, object?[] equal)
+    {
+        if (List is null)
+        {
+            return ReadOne(run, equal);
+        }
+
+        IEnumerable<object?> listed = ((HashSet<object?>)List(run)!)
+            .Where(value => value is not null)
+            .Order(Values.Order);
+        return listed.SelectMany(value => ReadOne(run, [.. equal, value]));
+    }
+
+    private bool AreWholeOrGuids(int columns) =>
+        Index.Columns.Take(columns).All(one => one.Form is KeyForms.Integer or KeyForms.Guid);
+
+    private IEnumerable<object> ReadOne(PlanRun run, object?[] equal)
+    {
         if (Index.IsKey && equal.Length == Index.Columns.Length)
         {
             return run.View.Find(Index, equal);
         }
 
+        // One more row shows a sort that no tie follows.
+        int first = Wanted is null ? 4 * ScanOrder.UsualRows : (int)Math.Min(Wanted(run), 1 << 20) + 1;
         return Narrow(run, Index.RangeOf(equal), equal.Length) is { } range
-            ? run.View.Scan(Index, range, IsDescending)
+            ? run.View.Lend(Index, range, new(IsDescending, Table.IsAnyOrder, first))
             : [];
     }
 

@@ -1,4 +1,6 @@
 using System.Runtime.ExceptionServices;
+using System.Text;
+using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Model;
 
 namespace Loom.EntityFrameworkCore.Execution;
@@ -19,23 +21,46 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
     /// <summary>Sorts items by their keys, and lets the meter end a long sort.</summary>
     public static void Sort(List<SortItem> items, bool[] ascends, QueryMeter meter)
     {
+        if (items.Count < 2)
+        {
+            return;
+        }
+
+        using Holding memory = new(meter);
+        SortItem[] all = [.. items];
+        Comparison<int>[] keys = [.. ascends.Select((_, key) => OrderOf(all, key, memory))];
+        int[] order = [.. Enumerable.Range(0, all.Length)];
         try
         {
-            items.Sort(
-                (left, right) =>
-                {
-                    meter.Tick();
-                    return Compare(left.Keys, right.Keys, ascends) is not 0 and int order
-                        ? order
-                        : left.Arrival.CompareTo(right.Arrival);
-                }
-            );
+            order.AsSpan().Sort(CompareItems);
         }
         catch (InvalidOperationException wrapper) when (wrapper.InnerException is { } cause)
         {
             ExceptionDispatchInfo.Throw(cause);
         }
+
+        for (int i = 0; i < order.Length; i++)
+        {
+            items[i] = all[order[i]];
+        }
+
+        int CompareItems(int left, int right)
+        {
+            meter.Tick();
+            for (int i = 0; i < keys.Length; i++)
+            {
+                if (keys[i](left, right) is not 0 and int difference)
+                {
+                    return ascends[i] ? difference : -difference;
+                }
+            }
+
+            return all[left].Arrival.CompareTo(all[right].Arrival);
+        }
     }
+
+    /// <summary>Whether a key may have another value each time, so that it must be computed only once for a row.</summary>
+    public bool IsRandom { get; init; }
 
     public IEnumerable<bool> Rows(PlanRun run)
     {
@@ -46,9 +71,14 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
         object?[]? worst = null;
         for (long arrival = 0; ; arrival++)
         {
-            object?[]? keys = wanted > 0 && input.MoveNext() ? run.Evaluate(Keys) : null;
-            SortItem? next =
-                keys is null || (!IsPresorted && IsNoBetter(keys, worst)) ? null : new(keys, arrival, run.Save(Slots));
+            bool hasRow = wanted > 0 && input.MoveNext();
+            if (hasRow && worst is not null && !IsPresorted && !IsRandom && IsNoBetter(run, worst))
+            {
+                continue;
+            }
+
+            object?[]? keys = hasRow ? run.Evaluate(Keys) : null;
+            SortItem? next = keys is null ? null : new(keys, arrival, run.Save(Slots));
             if (keys is null || (IsPresorted && items is [var tied, ..] && Values.Compare(keys[0], tied.Keys[0]) != 0))
             {
                 KeepBest(items, wanted, memory, run.Meter);
@@ -83,21 +113,37 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
         }
     }
 
-    private static int Compare(object?[] left, object?[] right, bool[] ascends)
+    /// <summary>Returns the order of some items by one key. Many texts are replaced by their ranks, which compare faster.</summary>
+    private static Comparison<int> OrderOf(SortItem[] items, int key, Holding memory)
     {
-        for (int i = 0; i < left.Length; i++)
+        const int ManyItems = 200;
+        if (items.Length < ManyItems || !Array.TrueForAll(items, item => item.Keys[key] is null or string))
         {
-            if (Values.Compare(left[i], right[i]) is not 0 and int order)
+            return (left, right) => Values.Compare(items[left].Keys[key], items[right].Keys[key]);
+        }
+
+        string[] texts = [.. items.Select(item => item.Keys[key]).OfType<string>().Distinct()];
+        memory.Add(texts.Sum(text => 64L + (2 * text.Length)));
+        byte[][] encoded = Array.ConvertAll(texts, text => TextOrder.Encode(Encoding.UTF8.GetBytes(text)));
+        encoded.AsSpan().Sort(texts.AsSpan(), static (left, right) => left.AsSpan().SequenceCompareTo(right));
+        Dictionary<string, int> rankOf = texts.Index().ToDictionary(one => one.Item, one => one.Index);
+        int[] ranks = Array.ConvertAll(items, item => item.Keys[key] is string text ? rankOf[text] : -1);
+        return (left, right) => ranks[left] - ranks[right];
+    }
+
+    /// <summary>Returns whether the present row sorts behind some keys. Mostly its first key decides that.</summary>
+    private bool IsNoBetter(PlanRun run, object?[] worst)
+    {
+        for (int i = 0; i < Keys.Length; i++)
+        {
+            if (Values.Compare(Keys[i](run), worst[i]) is not 0 and int order)
             {
-                return ascends[i] ? order : -order;
+                return Ascends[i] == order > 0;
             }
         }
 
-        return 0;
+        return true;
     }
-
-    private bool IsNoBetter(object?[] keys, object?[]? worst) =>
-        worst is not null && Compare(keys, worst, Ascends) >= 0;
 
     private void KeepBest(List<SortItem> items, long wanted, Holding memory, QueryMeter meter)
     {

@@ -8,10 +8,7 @@ namespace Loom.EntityFrameworkCore.Execution;
 /// <summary>The ways to read a table other than a <see cref="Seek"/>.</summary>
 internal static class Sources
 {
-    /// <summary>The max memory of the parents that one join remembers.</summary>
-    private const long MaxRememberedBytes = 1 << 20;
-
-    /// <summary>Reads a source once into a hash table, and then returns the rows whose values equal those of the outer row.</summary>
+    /// <summary>Reads a source once into a hash table, and then returns the rows whose values may equal those of the outer row.</summary>
     /// <param name="all">All rows. They must not depend on an outer row.</param>
     /// <param name="slot">Their slot.</param>
     /// <param name="own">The values of such a row.</param>
@@ -19,53 +16,21 @@ internal static class Sources
     /// <param name="memo">The memo for the hash table.</param>
     public static Source Hashed(Source all, int slot, Eval[] own, Eval[] outer, int memo)
     {
-        return run =>
-            ((Dictionary<object, List<object>>)(run.Memos[memo] ??= Build(run))).GetValueOrDefault(run.Evaluate(outer))
-            ?? [];
+        return run => ((RowHash)(run.Memos[memo] ??= Build(run))).Find(run.Evaluate(outer));
 
-        Dictionary<object, List<object>> Build(PlanRun run)
+        RowHash Build(PlanRun run)
         {
-            Dictionary<object, List<object>> table = new(ValueEquality.Instance);
-            foreach (object row in all(run))
-            {
-                run.Slots[slot] = row;
-                object?[] key = run.Evaluate(own);
-                if (!table.TryGetValue(key, out List<object>? rows))
-                {
-                    run.Meter.Hold(128 + Values.Weigh(key));
-                    table[key] = rows = [];
-                }
-
-                run.Meter.Hold(16 + Values.Weigh(row));
-                rows.Add(row);
-            }
-
+            RowHash table = RowHash.Build(run, all, slot, own, Hold)!;
+            run.RowsRead[slot] += table.Count;
             return table;
+
+            bool Hold(long bytes)
+            {
+                run.Meter.Hold(bytes);
+                return true;
+            }
         }
     }
-
-    /// <summary>Remembers the first rows that a seek by a whole unique key has found, because many rows have the same parent.</summary>
-    public static Source Remembered(Seek seek, int memo) =>
-        run =>
-        {
-            Found found = (Found)(run.Memos[memo] ??= new Found());
-            object?[] key = run.Evaluate(seek.Equal);
-            if (found.Rows.TryGetValue(key, out object[]? rows))
-            {
-                return rows;
-            }
-
-            if (found.Bytes > MaxRememberedBytes)
-            {
-                return seek.Rows(run);
-            }
-
-            rows = [.. seek.Rows(run)];
-            long bytes = Values.Weigh(key) + Values.Weigh(rows);
-            run.Meter.Hold(bytes);
-            found.Bytes += bytes;
-            return found.Rows[key] = rows;
-        };
 
     /// <summary>Reads the <see cref="PlanRun.Targets"/> that still exist.</summary>
     public static Source Targets(Table table) =>
@@ -108,13 +73,6 @@ internal static class Sources
         {
             yield return row;
         }
-    }
-
-    private sealed class Found
-    {
-        public Dictionary<object, object[]> Rows { get; } = new(ValueEquality.Instance);
-
-        public long Bytes { get; set; }
     }
 }
 

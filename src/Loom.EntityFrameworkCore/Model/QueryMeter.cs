@@ -14,6 +14,8 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
     private const long StepBytes = 64 << 10;
 
     private const int TicksPerCheck = 128;
+
+    private const int RowsPerSlice = 50_000;
     private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(25);
     private static long bytesOfAll;
 
@@ -69,6 +71,16 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
         }
     }
 
+    /// <summary>Announces the work on many rows. If that is too much for the caller's thread, the statement moves now.</summary>
+    public void Expect(long rows)
+    {
+        WasLong |= rows > RowsPerSlice;
+        if (rows > RowsPerSlice && pace == Pace.Short)
+        {
+            throw new LongWorkException();
+        }
+    }
+
     /// <summary>Notes that the statement holds more memory, and throws if that is too much.</summary>
     public void Hold(long bytes)
     {
@@ -88,6 +100,18 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
         {
             (reservation ??= new()).Resize(held);
         }
+    }
+
+    /// <summary>Holds memory that only saves time, if that leaves most of it to the work which needs it.</summary>
+    public bool TryHoldSpare(long bytes)
+    {
+        bool fits = held + bytes <= limits.MaxBytes / 4 && Volatile.Read(ref bytesOfAll) + bytes <= MaxBytesOfAll / 4;
+        if (fits)
+        {
+            Hold(bytes);
+        }
+
+        return fits;
     }
 
     /// <summary>Holds more memory or less, for a holder that continues after a refusal. That changes nothing.</summary>

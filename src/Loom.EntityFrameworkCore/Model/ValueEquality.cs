@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Loom.EntityFrameworkCore.Model;
 
 /// <summary>
@@ -9,12 +11,14 @@ internal sealed class ValueEquality : IEqualityComparer<object?>
     public static ValueEquality Instance { get; } = new();
 
     public static bool Same(object? left, object? right) =>
-        (left, right) switch
+        left == right
+        || (left, right) switch
         {
             (int a, int b) => a == b,
             (string a, string b) => a == b,
-            (null, _) or (_, null) => left == right,
-            (object?[] a, object?[] b) => a.AsSpan().SequenceEqual(b, Instance),
+            (Guid a, Guid b) => a == b,
+            (null, _) or (_, null) => false,
+            _ when left.GetType() == typeof(object[]) => right is object?[] parts && SameParts((object?[])left, parts),
             _ => Values.Compare(left, right) == 0,
         };
 
@@ -27,13 +31,25 @@ internal sealed class ValueEquality : IEqualityComparer<object?>
             int number => HashCode.Combine(number),
             string and [char only] => HashCode.Combine((int)only),
             string text => text.GetHashCode(StringComparison.Ordinal),
-            object?[] parts => OfParts(parts),
+            Guid id => Core.Model.Bytes.Hash(MemoryMarshal.AsBytes(new ReadOnlySpan<Guid>(in id)), 0),
+            object?[] parts => parts is [var only] ? GetHashCode(only) : OfParts(parts),
             byte[] bytes => Core.Model.Bytes.Hash(bytes.AsSpan(), 0),
             DateTime time => OfBits(time.Ticks),
             DateTimeOffset time => OfBits(time.UtcTicks),
             _ when Values.IsNumber(obj) => OfNumber(obj),
             _ => obj.GetHashCode(),
         };
+
+    private static bool SameParts(object?[] left, object?[] right)
+    {
+        int same = 0;
+        while (same < left.Length && left.Length == right.Length && Same(left[same], right[same]))
+        {
+            same++;
+        }
+
+        return same == left.Length && same == right.Length;
+    }
 
     /// <summary>Numbers of different types may be equal, so each is hashed as a double.</summary>
     private static int OfNumber(object value)
@@ -51,12 +67,13 @@ internal sealed class ValueEquality : IEqualityComparer<object?>
 
     private int OfParts(object?[] parts)
     {
-        HashCode hash = default;
+        // The hash of each part is well mixed already.
+        int hash = 0;
         foreach (object? part in parts)
         {
-            hash.Add(GetHashCode(part));
+            hash = unchecked((hash * -1521134295) + GetHashCode(part));
         }
 
-        return hash.ToHashCode();
+        return hash;
     }
 }

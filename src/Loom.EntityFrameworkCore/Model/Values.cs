@@ -11,9 +11,13 @@ internal static class Values
     public static readonly object True = true;
     public static readonly object False = false;
 
+    private static readonly object[] SmallNumbers = [.. Enumerable.Range(0, 1024).Cast<object>()];
+
     public static Comparer<object?> Order { get; } = Comparer<object?>.Create(Compare);
 
     public static object Box(bool value) => value ? True : False;
+
+    public static object Box(int value) => (uint)value < (uint)SmallNumbers.Length ? SmallNumbers[value] : value;
 
     /// <summary>Returns the type in which the database holds the values of a mapping.</summary>
     public static Type StoredTypeOf(RelationalTypeMapping mapping)
@@ -83,6 +87,11 @@ internal static class Values
             return value;
         }
 
+        if (value is int whole && (type == typeof(long) || type == typeof(decimal)))
+        {
+            return type == typeof(long) ? (long)whole : (object)(decimal)whole;
+        }
+
         if (type.IsEnum)
         {
             return value is string name ? Enum.Parse(type, name) : Enum.ToObject(type, value);
@@ -129,6 +138,11 @@ internal static class Values
     private static int CompareText(string left, string right)
     {
         const int MaxOnStack = 128;
+        if (left == right)
+        {
+            return 0;
+        }
+
         if (left.Length > MaxOnStack || right.Length > MaxOnStack)
         {
             return TextOrder.Compare(Encoding.UTF8.GetBytes(left), Encoding.UTF8.GetBytes(right));

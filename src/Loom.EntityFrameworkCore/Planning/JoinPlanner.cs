@@ -20,6 +20,9 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
     /// <summary>Whether the rows come in the order of that first key.</summary>
     public bool IsSorted { get; private set; }
 
+    /// <summary>The table that is read first, or null if that is no stored table.</summary>
+    public TableRead? First { get; private set; }
+
     public static Cursor Filtered(Cursor rows, Func<PlanRun, bool>? test) =>
         test is null ? rows : run => rows(run).Where(_ => test(run));
 
@@ -46,13 +49,25 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
             part.On.Clear();
         }
 
+        // An index on the filter of any of those tables would let the plan start there.
+        ReadAdvice? otherStart = parts
+            .Take(movable)
+            .Select(AdviceFor)
+            .FirstOrDefault(one => one?.IsIndexMissing == true);
         Cursor rows = static _ => [true];
         List<int> slots = [];
         for (; parts.Count > 0; movable--)
         {
             Part next = movable > 1 ? parts.Take(movable).MaxBy(ScoreOf)! : parts[0];
             parts.Remove(next);
+            bool startsWithScan = slots.Count == 0 && movable > 1 && ScoreOf(next).Index < IndexAdvice.LeastUsefulScore;
             rows = Join(rows, next, [.. slots], slots.Count == 0 && !hasRightJoin ? order : null);
+            First = slots.Count == 0 ? next.Table.Read : First;
+            if (startsWithScan && otherStart is not null)
+            {
+                First!.Advice = otherStart;
+            }
+
             slots.Add(next.Table.Slot);
         }
 
@@ -106,6 +121,16 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
             IndexChoice.Best(part.Table.Table!, conditions, orderedBy: null).Score,
             conditions.Equalities.Any(one => scope.Context.AliasesIn(one.Other).Count > 0),
             scope.Select.Limit is null && ready.Exists(one => scope.Context.AliasesIn(one).Contains(part.Table.Alias))
+        );
+    }
+
+    private ReadAdvice? AdviceFor(Part part)
+    {
+        TableBounds conditions = new(scope.Context, part.Table.Alias, ReadyWith(part));
+        return IndexAdvice.For(
+            IndexChoice.Best(part.Table.Table!, conditions, orderedBy: null),
+            conditions,
+            orderedBy: null
         );
     }
 

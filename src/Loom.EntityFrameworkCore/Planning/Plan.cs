@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Execution;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
@@ -13,7 +14,7 @@ internal sealed class Plan
     public const string InStepsTag = "Loom: in steps";
 
     private readonly Query query;
-    private readonly int slots;
+    private readonly TableRead?[] slots;
     private readonly int memos;
 
     /// <param name="statement">EF Core's finished tree.</param>
@@ -37,10 +38,17 @@ internal sealed class Plan
         };
         PlanContext context = new() { TargetAlias = target?.Alias };
         query = SelectPlanner.Plan(context, select, outer: null, project: target is null ? null : ProjectTarget);
-        slots = context.Slots;
+        slots = [.. context.Slots];
         memos = context.Memos;
         Parameters = [.. context.Parameters];
-        Text = context.Text;
+        ReadAdvice[] missing =
+        [
+            .. slots.Select(one => one?.Advice).OfType<ReadAdvice>().Where(one => one.IsIndexMissing).Distinct(),
+        ];
+        MissingIndex = missing.FirstOrDefault()?.Text;
+        Text =
+            context.Text
+            + string.Concat(missing.Select(one => $"{Environment.NewLine}-- To read fewer rows, add: {one.Text}"));
         Names = [.. select.Projection.Select(one => one.Alias)];
         Types =
         [
@@ -54,12 +62,12 @@ internal sealed class Plan
         MayRepeatTarget = select.Tables.Count > 1;
         RunsInSteps = tags.Contains(InStepsTag);
         Freshness = QueryFreshness.OfTags(tags);
-        Tables = [.. context.Tables];
+        Tables = [.. slots.OfType<TableRead>().Select(one => one.Table).Distinct()];
 
         Eval[] ProjectTarget(Scope scope)
         {
             int slot = scope.Find(target.Alias).Slot;
-            return [run => run.Slots[slot], .. scope.Plan(setters?.Select(one => one.Value) ?? [])];
+            return [run => run.Keep(slot, run.Slots[slot]), .. scope.Plan(setters?.Select(one => one.Value) ?? [])];
         }
     }
 
@@ -67,6 +75,12 @@ internal sealed class Plan
 
     /// <summary>The plan for people, as comments of SQL.</summary>
     public string Text { get; }
+
+    /// <summary>The line that adds an index without which it reads a whole table, or null.</summary>
+    public string? MissingIndex { get; }
+
+    /// <summary>The statement without its values, for the list of slow queries.</summary>
+    public string Form { get; set; } = "";
 
     /// <summary>The names of a query's columns.</summary>
     public string[] Names { get; }
@@ -101,5 +115,34 @@ internal sealed class Plan
         RowView view,
         object?[] arguments,
         IReadOnlyList<ReadOnlyMemory<byte>>? targets = null
-    ) => query(new(view, arguments, slots, memos) { Targets = targets });
+    )
+    {
+        PlanRun run = new(view, arguments, slots, memos) { Targets = targets };
+        foreach (object?[] row in query(run))
+        {
+            run.RowsUsed++;
+            yield return row;
+        }
+
+        if (SlowQuery.IsSlow(run.RowsRead.Length == 0 ? 0 : run.RowsRead.Max(), run.RowsUsed))
+        {
+            Report(run);
+        }
+    }
+
+    /// <summary>Names the table of which a run has read the most rows in vain, and prefers one for which there is advice.</summary>
+    private void Report(PlanRun run)
+    {
+        TableRead? worst = slots
+            .OfType<TableRead>()
+            .Where(one => SlowQuery.IsSlow(run.RowsRead[one.Slot], run.RowsUsed))
+            .MaxBy(one => (one.Advice is not null, run.RowsRead[one.Slot]));
+        if (worst is not null)
+        {
+            run.View.Stored.Database.NoteSlow(
+                worst.Table,
+                new(Form, run.RowsRead[worst.Slot], run.RowsUsed) { Advice = worst.Advice?.Text }
+            );
+        }
+    }
 }

@@ -1,6 +1,6 @@
 using System.Linq.Expressions;
 using System.Text;
-using Loom.EntityFrameworkCore.Tables;
+using Loom.EntityFrameworkCore.Execution;
 using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
 
 namespace Loom.EntityFrameworkCore.Planning;
@@ -15,7 +15,8 @@ internal sealed class PlanContext
     /// <summary>The parameters, in the order of <c>PlanRun.Arguments</c>.</summary>
     public IEnumerable<SqlParameterExpression> Parameters => parameters.Values;
 
-    public int Slots { get; private set; }
+    /// <summary>For each slot, what the statement needs of its stored table, or null if it holds something else.</summary>
+    public List<TableRead?> Slots { get; } = [];
 
     public int Memos { get; private set; }
 
@@ -25,12 +26,17 @@ internal sealed class PlanContext
     /// <summary>For each read of a table, whether it is that of one row by its primary key.</summary>
     public List<bool> ReadsOneRow { get; } = [];
 
-    public HashSet<Table> Tables { get; } = [];
+    /// <summary>Whether a part that was planned so far reads a whole table.</summary>
+    public bool HasScan { get; set; }
 
     /// <summary>The plan for people, as comments of SQL.</summary>
     public string Text => text.ToString();
 
-    public int NewSlot() => Slots++;
+    public int NewSlot()
+    {
+        Slots.Add(null);
+        return Slots.Count - 1;
+    }
 
     public int NewMemo() => Memos++;
 

@@ -91,7 +91,7 @@ internal static class ScalarPlanner
         int slot = table.Slot;
         if (table.Table?[expression.Name] is { } column)
         {
-            return run => ((TableRow?)run.Slots[slot])?[column];
+            return table.Read!.Use(column);
         }
 
         if (table.Source is not TableValuedFunctionExpression)

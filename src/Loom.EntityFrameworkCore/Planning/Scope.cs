@@ -21,6 +21,9 @@ internal sealed class Scope(PlanContext plan, Scope? parent, SelectExpression se
     /// <summary>The slots that make up one of its rows. They are complete once all its expressions are planned.</summary>
     public int[] Slots => [.. slots];
 
+    /// <summary>How many of its rows are skipped or returned at most, or null if it has no limit.</summary>
+    public Func<PlanRun, long>? Wanted { get; set; }
+
     public List<Aggregate> Aggregates { get; } = [];
 
     public List<Numbering> Numberings { get; } = [];
@@ -48,18 +51,25 @@ internal sealed class Scope(PlanContext plan, Scope? parent, SelectExpression se
             ValuesExpression values => values.ColumnNames,
             _ => throw DbErrors.NoSql(),
         };
-        Table? table = source is TableExpression stored ? Table.Of(stored.Table) : null;
-        return tables[source.Alias!] = new(source, table, [.. columns], NewSlot(), this);
+        int slot = NewSlot();
+        if (source is TableExpression stored)
+        {
+            plan.Slots[slot] = new(Table.Of(stored.Table), slot, isTarget: source.Alias == plan.TargetAlias);
+        }
+
+        return tables[source.Alias!] = new(source, plan.Slots[slot], [.. columns], slot, this);
     }
 }
 
 /// <summary>One table of a FROM clause.</summary>
 /// <param name="Source">Its expression.</param>
-/// <param name="Table">The stored table, or null for a subquery or a list.</param>
+/// <param name="Read">What is needed of the stored table, or null for a subquery or a list.</param>
 /// <param name="Columns">The names of the columns of a subquery, whose slot holds their values as an array.</param>
 /// <param name="Slot">The slot for its present row.</param>
 /// <param name="Owner">Its SELECT.</param>
-internal sealed record ScopeTable(TableExpressionBase Source, Table? Table, string[] Columns, int Slot, Scope Owner)
+internal sealed record ScopeTable(TableExpressionBase Source, TableRead? Read, string[] Columns, int Slot, Scope Owner)
 {
+    public Table? Table => Read?.Table;
+
     public string Alias => Source.Alias!;
 }

@@ -26,6 +26,9 @@ internal static class SelectPlanner
         [
             .. select.Orderings.Where(one => one.Expression is not (SqlConstantExpression or SqlParameterExpression)),
         ];
+        Func<PlanRun, int>? limit = CountOf(scope, select.Limit);
+        Func<PlanRun, int>? offset = CountOf(scope, select.Offset);
+        scope.Wanted = limit is null ? null : run => (long)limit(run) + (offset?.Invoke(run) ?? 0);
         JoinPlanner joins = new(scope, pushed ?? [], select.GroupBy.Count == 0 ? orderings.FirstOrDefault() : null);
         Cursor rows = joins.Plan();
 
@@ -34,9 +37,8 @@ internal static class SelectPlanner
         Eval[] groupKeys = scope.Plan(select.GroupBy);
         Eval[] sortKeys = scope.Plan(orderings.Select(one => one.Expression));
         Func<PlanRun, bool>? having = scope.PlanTest(select.Having is null ? [] : [select.Having]);
-        Func<PlanRun, int>? limit = CountOf(scope, select.Limit);
-        Func<PlanRun, int>? offset = CountOf(scope, select.Offset);
         int[] slots = scope.Slots;
+        Eval[] tieKeys = AllowAnyOrder(scope, joins, isSorted: sortKeys.Length > 0, isOutermost: outer is null);
 
         if (groupKeys.Length > 0 || scope.Aggregates.Count > 0)
         {
@@ -57,7 +59,7 @@ internal static class SelectPlanner
                 Sources.Distinct(run, all(run).Select(_ => run.Evaluate(projection))).Select(static _ => true);
         }
 
-        if (sortKeys.Length > 0)
+        if (sortKeys.Length > (joins.IsSorted ? 1 : 0))
         {
             plan.Explain(
                 scope,
@@ -65,18 +67,70 @@ internal static class SelectPlanner
                     : limit is null ? "Sort all rows"
                     : "Keep the first rows of the order"
             );
-            rows = new Sorting(rows, slots, sortKeys, Array.ConvertAll(orderings, one => one.IsAscending))
+            bool[] ascends = [.. orderings.Select(one => one.IsAscending), .. tieKeys.Select(_ => true)];
+            rows = new Sorting(rows, slots, [.. sortKeys, .. tieKeys], ascends)
             {
-                Wanted = limit is null ? null : run => (long)limit(run) + (offset?.Invoke(run) ?? 0),
+                Wanted = scope.Wanted,
                 IsPresorted = joins.IsSorted,
+                IsRandom = orderings.Any(one => PlanContext.IsRandom(one.Expression)),
             }.Rows;
         }
 
-        return run =>
+        return run => Page(run, rows, offset?.Invoke(run) ?? 0, limit?.Invoke(run) ?? long.MaxValue, projection);
+    }
+
+    /// <summary>Computes each row before the scan moves on or ends, which the operators of LINQ do not promise.</summary>
+    private static IEnumerable<object?[]> Page(PlanRun run, Cursor rows, int offset, long limit, Eval[] projection)
+    {
+        if (limit == 0)
         {
-            IEnumerable<bool> page = offset is null ? rows(run) : rows(run).Skip(offset(run));
-            return (limit is null ? page : page.Take(limit(run))).Select(_ => run.Evaluate(projection));
-        };
+            yield break;
+        }
+
+        foreach (bool _ in rows(run))
+        {
+            if (offset > 0)
+            {
+                offset--;
+                run.RowsUsed++;
+                continue;
+            }
+
+            yield return run.Evaluate(projection);
+            if (--limit == 0)
+            {
+                yield break;
+            }
+        }
+    }
+
+    /// <summary>Lets scans follow the disk where the order of their rows does not matter.</summary>
+    /// <returns>Further keys for the sort, so that rows which tie keep their places from one page to the next.</returns>
+    private static Eval[] AllowAnyOrder(Scope scope, JoinPlanner joins, bool isSorted, bool isOutermost)
+    {
+        if (scope.Numberings.Count > 0 || scope.Aggregates.Exists(one => one.Kind == AggregateKind.Join))
+        {
+            return [];
+        }
+
+        if (scope.Select.GroupBy.Count > 0 || scope.Aggregates.Count > 0)
+        {
+            foreach (int slot in scope.Slots)
+            {
+                scope.Context.Slots[slot]?.IsAnyOrder = true;
+            }
+
+            return [];
+        }
+
+        if (joins is not { First: { IsTarget: false } first, IsSorted: false } || scope.Select.IsDistinct)
+        {
+            return [];
+        }
+
+        first.IsAnyOrder =
+            isSorted || (isOutermost && scope.Select.Offset is null && scope.Context.TargetAlias is null);
+        return isSorted ? Array.ConvertAll(first.Table.Key.Columns, first.Use) : [];
     }
 
     private static Func<PlanRun, int>? CountOf(Scope scope, SqlExpression? count)
@@ -103,6 +157,7 @@ internal static class SelectPlanner
 
         Table table = Table.Of(only.Table);
         scope.Context.Explain(scope, "Count the keys instead of reading the rows");
-        return run => (run.Slots[count.Slot] = run.View.TryCount(table)) is null ? groups(run) : [true];
+        return run =>
+            (run.Slots[count.Slot] = run.View.TryCount(table.Key, PositionRange.All)) is null ? groups(run) : [true];
     }
 }

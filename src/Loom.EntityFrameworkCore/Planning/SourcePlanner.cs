@@ -27,7 +27,6 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
             return OfSubquery();
         }
 
-        Context.Tables.Add(stored);
         Source search = OfTable(stored);
         if (table.Alias != Context.TargetAlias)
         {
@@ -62,6 +61,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
         }
 
         Context.ReadsOneRow.Add(choice is { IsSingle: true, Index.IsKey: true });
+        table.Read!.Advice = IndexAdvice.For(choice, conditions, scope.Select.Limit is null ? null : orderedBy);
         bool isJoined = conditions.Equalities.Any(DependsOnOuterRow);
         bool usesOuterRow = choice.Equal.Concat(choice.Next).Any(DependsOnOuterRow);
         if (
@@ -79,7 +79,14 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
         IsSorted = choice.IsSorted;
         Context.Explain(scope, Describe(choice) + (repeats ? ", for each outer row" : ""));
         Seek seek = SeekOf(choice);
-        return repeats && choice.IsSingle ? Sources.Remembered(seek, Context.NewMemo()) : seek.Rows;
+        Context.HasScan |= choice.Score < IndexAdvice.LeastUsefulScore && !choice.IsSorted;
+        if (!repeats || choice is not { Equal: [_, ..], Next: [] } || (choice.IsSorted && !choice.IsSingle))
+        {
+            return seek.Rows;
+        }
+
+        Eval[] own = [.. choice.Index.Columns.Take(choice.Equal.Length).Select(table.Read.Use)];
+        return new RepeatedSeek(seek, own, choice.IsSingle, Context.HasScan, Context.NewMemo()).Rows;
     }
 
     private bool DependsOnOuterRow(Bound bound) => Context.AliasesIn(bound.Other).Any(alias => alias != table.Alias);
@@ -102,6 +109,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
 
     private Seek SeekOf(IndexChoice choice) =>
         new(
+            table.Read!,
             choice.Index,
             scope.Plan(choice.Equal.Select(one => one.Other)),
             Array.ConvertAll(choice.Equal, one => one.Kind == BoundKind.Same)
@@ -112,6 +120,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
             High = choice.Find(BoundKind.High) is { } high ? scope.Plan(high.Other) : null,
             Start = choice.Find(BoundKind.Start) is { } start ? scope.Plan(start.Other) : null,
             IsDescending = choice.IsSorted && !order!.IsAscending,
+            Wanted = choice.IsSorted || scope.Select.Orderings.Count == 0 ? scope.Wanted : null,
         };
 
     private Source Hashed(Source all)

@@ -1,13 +1,14 @@
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Translation;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Loom.EntityFrameworkCore.Services;
 
-/// <summary>What <c>UseLoom</c> has set. None of it changes EF Core's services, so all databases share those.</summary>
-internal sealed class LoomOptionsExtension : RelationalOptionsExtension
+/// <summary>What <c>UseLoom</c> has set. All databases share EF Core's services, and with them its cache of plans.</summary>
+internal sealed class LoomOptionsExtension : RelationalOptionsExtension, IQueryOptions
 {
     private ParameterTranslationMode? chosenMode;
 
@@ -19,6 +20,7 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension
         Database = other.Database;
         MaxQueryBytes = other.MaxQueryBytes;
         Freshness = other.Freshness;
+        LikeIgnoresCase = other.LikeIgnoresCase;
         chosenMode = other.chosenMode;
     }
 
@@ -27,6 +29,8 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension
     public long MaxQueryBytes { get; private set; } = QueryMeter.DefaultMaxBytes;
 
     public QueryFreshness Freshness { get; private set; }
+
+    public bool LikeIgnoresCase { get; private set; }
 
     /// <summary>With a parameter for each element, EF Core would build and keep a plan for each length of a list.</summary>
     public override ParameterTranslationMode ParameterizedCollectionMode =>
@@ -45,6 +49,8 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension
 
     public LoomOptionsExtension WithFreshness(QueryFreshness freshness) => new(this) { Freshness = freshness };
 
+    public LoomOptionsExtension WithLikeIgnoringCase(bool ignoresCase) => new(this) { LikeIgnoresCase = ignoresCase };
+
     public override RelationalOptionsExtension WithUseParameterizedCollectionMode(
         ParameterTranslationMode parameterizedCollectionMode
     ) => new LoomOptionsExtension(this) { chosenMode = parameterizedCollectionMode };
@@ -55,6 +61,15 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension
 
     private sealed class Description(LoomOptionsExtension extension) : RelationalExtensionInfo(extension)
     {
+        /// <summary>A context whose queries mean something else needs a cache of its own.</summary>
+        public override int GetServiceProviderHashCode() =>
+            HashCode.Combine(base.GetServiceProviderHashCode(), extension.LikeIgnoresCase);
+
+        public override bool ShouldUseSameServiceProvider(DbContextOptionsExtensionInfo other) =>
+            base.ShouldUseSameServiceProvider(other)
+            && other.Extension is LoomOptionsExtension { LikeIgnoresCase: var ignoresCase }
+            && ignoresCase == extension.LikeIgnoresCase;
+
         public override void PopulateDebugInfo(IDictionary<string, string> debugInfo) => debugInfo["Loom"] = "1";
     }
 }

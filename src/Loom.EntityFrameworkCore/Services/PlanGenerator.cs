@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Linq.Expressions;
+using System.Text.RegularExpressions;
 using Loom.EntityFrameworkCore.Ado;
 using Loom.EntityFrameworkCore.Planning;
 using Microsoft.EntityFrameworkCore.Query;
@@ -9,7 +10,7 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace Loom.EntityFrameworkCore.Services;
 
 /// <summary>Plans a statement where another provider would write its SQL. The text, with the plan below it, serves only people.</summary>
-internal sealed class PlanGenerator(
+internal sealed partial class PlanGenerator(
     QuerySqlGeneratorDependencies dependencies,
     RelationalCommandBuilderDependencies commands
 ) : QuerySqlGenerator(dependencies)
@@ -18,6 +19,7 @@ internal sealed class PlanGenerator(
     {
         Plan plan = new(queryExpression);
         IRelationalCommand text = base.GetCommand(queryExpression);
+        plan.Form = FormOf(text.CommandText);
         return new RelationalCommand(
             commands,
             text.CommandText + plan.Text,
@@ -37,6 +39,23 @@ internal sealed class PlanGenerator(
 
         return jsonScalarExpression;
     }
+
+    /// <summary>Returns a statement on one line, without its constants, which may be secrets.</summary>
+    private static string FormOf(string statement) =>
+        Columns()
+            .Replace(
+                Tokens().Replace(statement, token => token.Groups["value"].Success ? "?" : token.Value),
+                "SELECT …"
+            )
+            .ReplaceLineEndings(" ");
+
+    /// <summary>Matches a constant, and also a name or a comment, so that nothing in those is taken for a constant.</summary>
+    [GeneratedRegex("""--.*|"[^"]*"|[@\p{L}_]\w*|(?<value>'(?:[^']|'')*'|\d[\w.]*)""")]
+    private static partial Regex Tokens();
+
+    /// <summary>Matches a long list of columns, behind which a report would cut off the conditions.</summary>
+    [GeneratedRegex("SELECT [^\r\n]{40,}")]
+    private static partial Regex Columns();
 
     internal sealed class Factory(
         QuerySqlGeneratorDependencies dependencies,

@@ -7,6 +7,7 @@ using System.Text.Json;
 using Loom.EntityFrameworkCore.Tables;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.EntityFrameworkCore.Storage.Json;
+using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 
 namespace Loom.EntityFrameworkCore.Services;
 
@@ -43,10 +44,31 @@ internal sealed class TypeMappings(
         // EF Core casts the mapping of int to this class.
         .Append(new IntTypeMapping(nameof(Int32)))
         .Append(new Document())
+        .Append(TextOf<JsonDocument>(json => json.RootElement.GetRawText(), text => JsonDocument.Parse(text, AnyJson)))
+        .Append(TextOf<JsonElement>(json => json.GetRawText(), text => JsonElement.Parse(text, AnyJson)))
         .ToDictionary(mapping => mapping.ClrType);
+
+    /// <summary>Reads each text that the application may have parsed with options of its own.</summary>
+    private static JsonDocumentOptions AnyJson =>
+        new()
+        {
+            AllowTrailingCommas = true,
+            CommentHandling = JsonCommentHandling.Skip,
+            MaxDepth = int.MaxValue,
+        };
 
     protected override RelationalTypeMapping? FindMapping(in RelationalTypeMappingInfo mappingInfo) =>
         mappingInfo.ClrType is { } type ? All.GetValueOrDefault(type)?.WithTypeMappingInfo(mappingInfo) : null;
+
+    /// <summary>Maps a type to text. As JSON in the row, the document <c>null</c> could not be told from no document.</summary>
+    private static RelationalTypeMapping TextOf<T>(
+        Expression<Func<T, string>> write,
+        Expression<Func<string, T>> read
+    ) =>
+        (RelationalTypeMapping)
+            new Plain(JsonStringReaderWriter.Instance).WithComposedConverter(
+                new ValueConverter<T, string>(write, read)
+            );
 
     private sealed class Plain : RelationalTypeMapping
     {
@@ -99,7 +121,8 @@ internal sealed class TypeMappings(
         protected override RelationalTypeMapping Clone(RelationalTypeMappingParameters parameters) =>
             new Document(parameters);
 
-        protected override string GenerateNonNullSqlLiteral(object value) => $"'{value}'";
+        protected override string GenerateNonNullSqlLiteral(object value) =>
+            $"'{$"{value}".Replace("'", "''", StringComparison.Ordinal)}'";
 
         private static MemoryStream Open(string json)
         {

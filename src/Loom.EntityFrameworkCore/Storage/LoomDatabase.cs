@@ -61,6 +61,9 @@ internal sealed class LoomDatabase
         return All.GetOrCreateValue(replica).GetOrAdd(name, static (one, owner) => new(owner, one), replica);
     }
 
+    /// <summary>Adds a run to the slow queries of this server, which its log and its dashboard show.</summary>
+    public void NoteSlow(Table table, SlowQuery run) => Store.Replica.SlowQueries.Note($"{Name}/{table.Name}", run);
+
     public MapKeys MapOf(Table table) => new($"{Name}/{table.Name}");
 
     /// <summary>Returns the keys of a table's rows.</summary>

@@ -20,16 +20,19 @@ internal sealed record RowView(Snapshot Stored, Changes Changes, ReadLog? Log = 
         return row;
     }
 
-    /// <summary>Counts a table without reading its rows. It returns null if the transaction has changed that table.</summary>
-    public long? TryCount(Table table)
+    /// <summary>
+    /// Counts some positions of a key or an index without reading their rows. It returns null if the transaction has changed
+    /// that table, or if the index is not built.
+    /// </summary>
+    public long? TryCount(TableIndex index, PositionRange range)
     {
-        if (Changes.Of(table) is not null)
+        long? count = Changes.Of(index.Table) is null ? Stored.TryCount(index, range) : null;
+        if (count is not null)
         {
-            return null;
+            Log?.NoteSameRows(index, range);
         }
 
-        Log?.NoteSameRows(table.Key, PositionRange.All);
-        return Stored.Count(table.Key, PositionRange.All);
+        return count;
     }
 
     /// <summary>Returns the rows that have these values in the first columns of a key or an index.</summary>
@@ -44,16 +47,30 @@ internal sealed record RowView(Snapshot Stored, Changes Changes, ReadLog? Log = 
     }
 
     /// <summary>Returns the rows at some positions of a key or an index, in its order.</summary>
-    public IEnumerable<TableRow> Scan(TableIndex index, PositionRange range, bool isDescending = false)
+    public IEnumerable<TableRow> Scan(TableIndex index, PositionRange range)
     {
-        IEnumerable<IndexEntry> stored = Stored.Scan(index, range, isDescending, Log);
-        return Changes.Of(index.Table) is { } own
-            ? Merge(
-                stored.Where(entry => !own.Rows.ContainsKey(entry.Row.Id)),
-                IndexEntry.Within(own.EntriesIn(index), range, isDescending),
-                isDescending ? -1 : 1
-            )
-            : stored.Select(static entry => entry.Row);
+        foreach (TableRow row in Lend(index, range, new(IsDescending: false)))
+        {
+            yield return row.Owned();
+        }
+    }
+
+    /// <summary>Returns the rows at some positions of a key or an index. Each is valid until the next.</summary>
+    public IEnumerable<TableRow> Lend(TableIndex index, PositionRange range, ScanOrder order)
+    {
+        if (Changes.Of(index.Table) is not { } own)
+        {
+            return Stored.Lend(index, range, order, Log).Select(static entry => entry.Row);
+        }
+
+        bool isDescending = order.IsDescending;
+        return Merge(
+            Stored
+                .Lend(index, range, order with { IsAny = false }, Log)
+                .Where(entry => !own.Rows.ContainsKey(entry.Row.Id)),
+            IndexEntry.Within(own.EntriesIn(index), range, isDescending),
+            isDescending ? -1 : 1
+        );
     }
 
     private IEnumerable<TableRow> Merge(IEnumerable<IndexEntry> stored, IEnumerable<IndexEntry> own, int direction)

@@ -2,6 +2,7 @@ using Loom.Core.Model;
 using Loom.Core.Transactions;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Tables;
+using Loom.Store.Reads;
 
 namespace Loom.EntityFrameworkCore.Storage;
 
@@ -18,12 +19,16 @@ internal sealed class Snapshot(
     TransactionReads? commit = null
 )
 {
-    private const int FirstPageRows = 16;
     private const int MaxPageRows = 512;
-    private const int MaxPageBytes = 2 << 20;
+
+    /// <summary>The max number of rows that are sorted into the order of the disk together.</summary>
+    private const int MaxSweepRows = 1 << 20;
 
     // The indexes that the store cannot serve, each with the entries that replace it from its second use on.
     private Dictionary<TableIndex, List<IndexEntry>?>? unusable;
+
+    /// <summary>For tests: replaces the number of rows after which a scan that needs no order follows the disk.</summary>
+    internal static AsyncLocal<int?> RowsBeforeSweep { get; } = new();
 
     public LoomDatabase Database => database;
 
@@ -47,11 +52,8 @@ internal sealed class Snapshot(
         }
         else
         {
-            // No row has a longer key than the store accepts.
-            pair =
-                key.Length <= OperationLimits.MaxKeyBytes && Read(new(KeyRange.Single(key))).KeyValues is [var stored]
-                    ? stored
-                    : null;
+            RequireOutsideGroup(KeyRange.Single(key));
+            pair = database.Store.GetAt(key, revision);
         }
 
         return pair is null ? null : new(table, id, pair.Value, pair.ModRevision.Number);
@@ -61,6 +63,20 @@ internal sealed class Snapshot(
     public long Count(TableIndex index, PositionRange range) =>
         Read(database.QueryOf(index, range) with { CountOnly = true }).TotalCount;
 
+    /// <summary>Counts the rows at some positions of a key or an index, or returns null if that index is not built.</summary>
+    public long? TryCount(TableIndex index, PositionRange range)
+    {
+        try
+        {
+            meter.Tick();
+            return Lacks(index) ? null : Count(index, range);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.IndexNotBuilt)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Returns the rows at some positions of a key or an index, in its order.</summary>
     /// <param name="index">The key or the index.</param>
     /// <param name="range">The positions.</param>
@@ -68,101 +84,116 @@ internal sealed class Snapshot(
     /// <param name="log">Takes what the scan has read, or null.</param>
     public IEnumerable<IndexEntry> Scan(TableIndex index, PositionRange range, bool isDescending, ReadLog? log)
     {
-        for (int limit = FirstPageRows; !range.IsEmpty; limit = Math.Min(4 * limit, MaxPageRows))
+        foreach (IndexEntry lent in Lend(index, range, new(isDescending), log))
         {
-            if (ReadPage(index, range, isDescending, ref limit) is not { } page)
+            yield return new(lent.Position.ToArray(), lent.Row.Owned());
+        }
+    }
+
+    /// <summary>Returns the rows at some positions of a key or an index. Each is valid until the next.</summary>
+    public IEnumerable<IndexEntry> Lend(TableIndex index, PositionRange range, ScanOrder order, ReadLog? log)
+    {
+        TableRow row = new(index.Table);
+        try
+        {
+            // A small table keeps the order of its keys, and a reader that stops early pays for no sweep.
+            int orderedRows = order.IsAny && index.IsKey && log is null ? RowsBeforeSweep.Value ?? 4096 : int.MaxValue;
+            for (
+                int page = Math.Min(order.FirstRows, MaxPageRows);
+                !range.IsEmpty;
+                page = Math.Min(4 * page, MaxPageRows)
+            )
             {
-                foreach (IndexEntry entry in ScanWithoutIndex(index, range, isDescending, log))
+                bool sweeps = orderedRows == 0;
+                int limit = sweeps ? SweepRows(index, range) : Math.Min(page, orderedRows);
+                orderedRows -= sweeps || orderedRows == int.MaxValue ? 0 : limit;
+                using Holding? memory = sweeps ? new(meter) : null;
+                memory?.Add((long)RecordCursor.BytesPerRecord * limit);
+                using RecordCursor? cursor = Open(index, range, order.IsDescending, limit, sweeps);
+                if (cursor is null)
                 {
-                    yield return entry;
+                    foreach (IndexEntry entry in ScanWithoutIndex(index, range, order.IsDescending, log))
+                    {
+                        yield return entry;
+                    }
+
+                    yield break;
                 }
 
-                yield break;
-            }
-
-            using Holding memory = new(meter);
-            memory.Add(page.KeyValues.Sum(static pair => (long)pair.Value.Length));
-            PositionRange seen = range;
-            if (page is { HasMore: true, KeyValues: [.., var last] })
-            {
-                ReadOnlyMemory<byte> position = database.PositionOf(index, last.Key);
-                byte[] border = isDescending ? position.ToArray() : [.. position.Span, 0];
-                seen = isDescending ? range with { Start = border } : range with { End = border };
-            }
-
-            log?.NoteSameRows(index, seen);
-            for (int i = 0; i < page.KeyValues.Count; i++)
-            {
-                IndexEntry entry = EntryOf(index, page.KeyValues[i]);
-                if (!index.IsKey)
+                PositionRange seen = cursor.End is { } end
+                    ? range.Through(database.PositionOf(index, end).Span, order.IsDescending)
+                    : range;
+                log?.NoteSameRows(index, seen);
+                while (cursor.MoveNext())
                 {
-                    // An entry stays as it is when another column of its row changes.
-                    log?.NoteRow(index.Table, entry.Row.Id, entry.Row);
+                    meter.Tick(1 + (cursor.Value.Length >> 10));
+                    row.Lend(cursor.Id, cursor.Value, cursor.ModRevision);
+                    if (!index.IsKey)
+                    {
+                        // An entry stays as it is when another column of its row changes.
+                        log?.NoteRow(index.Table, row.Id.ToArray(), row);
+                    }
+
+                    yield return new(database.PositionOf(index, cursor.Position), row);
                 }
 
-                yield return entry;
+                range = order.IsDescending ? range with { End = seen.Start } : range with { Start = seen.End };
             }
-
-            range = isDescending ? range with { End = seen.Start } : range with { Start = seen.End };
+        }
+        finally
+        {
+            // The buffer has returned to its pool, so a late reader must fail instead of seeing other bytes.
+            row.Lend(default, default, 0);
         }
     }
 
     /// <summary>Reads any keys at this revision. In a commit group that has written them, it ends the run instead.</summary>
-    public RangeResult Read(RangeQuery query) =>
-        commit?.Earlier?.Affects(query.Range) == true
-            ? throw commit.LeaveGroup()
-            : database.Store.Range(query with { Revision = revision });
-
-    private IndexEntry EntryOf(TableIndex index, KeyValue pair)
+    public RangeResult Read(RangeQuery query)
     {
-        meter.Tick(1 + (pair.Value.Length >> 10));
-        ReadOnlyMemory<byte> position = database.PositionOf(index, pair.Key);
-        ReadOnlyMemory<byte> id = index.Definition?.Split(pair.Key).Id ?? position;
-        return new(position, new(index.Table, id, pair.Value, pair.ModRevision.Number));
+        RequireOutsideGroup(query.Range);
+        return database.Store.Range(query with { Revision = revision });
     }
 
-    /// <summary>Reads the next rows, and fewer if they are large. It returns null if the store cannot serve the read.</summary>
-    private RangeResult? ReadPage(TableIndex index, PositionRange range, bool isDescending, ref int limit)
+    private void RequireOutsideGroup(KeyRange keys)
     {
-        RangeQuery query = database.QueryOf(index, range) with
+        if (commit?.Earlier?.Affects(keys) == true)
         {
-            SkipsCount = true,
-            SortOrder = isDescending ? SortOrder.Descend : default,
-        };
-        while (!Lacks(index))
+            throw commit.LeaveGroup();
+        }
+    }
+
+    private int SweepRows(TableIndex key, PositionRange range)
+    {
+        long rows = Count(key, range);
+        meter.Expect(rows);
+        return (int)Math.Min(rows + 1, Math.Min(MaxSweepRows, meter.MaxBytes / (16 * RecordCursor.BytesPerRecord)));
+    }
+
+    /// <summary>Finds the next rows. It returns null if the store cannot serve the read.</summary>
+    private RecordCursor? Open(TableIndex index, PositionRange range, bool isDescending, int limit, bool isInDiskOrder)
+    {
+        if (Lacks(index))
         {
-            try
-            {
-                meter.Tick();
-                return Read(
-                    Shortened(query) with
-                    {
-                        Limit = limit,
-                        MaxBytes = limit > 1 ? (int)Math.Min(MaxPageBytes, meter.MaxBytes / 16) : 0,
-                    }
-                );
-            }
-            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.ResponseTooLarge)
-            {
-                limit = Math.Max(1, limit / 8);
-            }
-            catch (LoomException refusal) when (refusal.Code == LoomErrorCode.IndexNotBuilt)
-            {
-                break;
-            }
+            return null;
         }
 
-        return null;
+        RangeQuery query = database.QueryOf(index, range) with
+        {
+            Revision = revision,
+            Limit = limit,
+            SortOrder = isDescending ? SortOrder.Descend : default,
+        };
+        meter.Tick();
+        RequireOutsideGroup(query.Range);
+        try
+        {
+            return database.Store.OpenCursor(query, isInDiskOrder);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.IndexNotBuilt)
+        {
+            return null;
+        }
     }
-
-    /// <summary>Cuts a bound that comes from a very long parameter. No stored position is as long, so the rows stay the same.</summary>
-    private static RangeQuery Shortened(RangeQuery query) =>
-        query.Range.Start.Length <= OperationLimits.MaxKeyBytes
-            ? query
-            : query with
-            {
-                Range = query.Range with { Start = query.Range.Start[..OperationLimits.MaxKeyBytes] },
-            };
 
     /// <summary>Gives the same rows in the same order as an index would, by reading the whole table.</summary>
     private IEnumerable<IndexEntry> ScanWithoutIndex(
@@ -190,20 +221,20 @@ internal sealed class Snapshot(
     {
         List<IndexEntry> entries = [];
         long read = 0;
-        foreach ((_, TableRow row) in Scan(index.Table.Key, PositionRange.All, isDescending: false, log))
+        foreach ((_, TableRow row) in Lend(index.Table.Key, PositionRange.All, new(IsDescending: false), log))
         {
             read++;
             if (index.PositionOf(row) is { } position && range.Contains(position))
             {
                 meter.Hold(row.Bytes + position.Length);
-                entries.Add(new(position, row));
+                entries.Add(new(position, row.Owned()));
             }
         }
 
         if (SlowQuery.IsSlow(read, used: 0))
         {
-            database.Store.Replica.SlowQueries.Note(
-                $"{database.Name}/{index.Table.Name}",
+            database.NoteSlow(
+                index.Table,
                 new($"a read by the index {index}", read, entries.Count)
                 {
                     Advice =
@@ -215,4 +246,13 @@ internal sealed class Snapshot(
         entries.Sort(IndexEntry.Order);
         return entries;
     }
+}
+
+/// <summary>In which order a reader wants the rows of a scan.</summary>
+/// <param name="IsDescending">Whether to start at the end.</param>
+/// <param name="IsAny">Whether any order will do, so that the scan may follow the disk.</param>
+/// <param name="FirstRows">How many rows the reader will probably take.</param>
+internal readonly record struct ScanOrder(bool IsDescending, bool IsAny = false, int FirstRows = ScanOrder.UsualRows)
+{
+    public const int UsualRows = 16;
 }

@@ -27,11 +27,12 @@ internal static class StoredJson
         {
             TypeCode.String => static json => Encoding.UTF8.GetString(StoredScalars.ReadText(json).Bytes),
             TypeCode.Boolean => json => Model.Values.Box(StoredScalars.Read(read, json).IsTrue),
-            TypeCode.Int32 => json => checked((int)StoredScalars.Read(read, json).Integer),
+            TypeCode.Int32 => json => Model.Values.Box(checked((int)StoredScalars.Read(read, json).Integer)),
             TypeCode.Int64 => json => checked((long)StoredScalars.Read(read, json).Integer),
             TypeCode.Decimal => json => StoredScalars.Read(read, json).Decimal,
             TypeCode.Double => json => StoredScalars.Read(read, json).Double,
             TypeCode.DateTime => static json => StoredScalars.ReadTime(json.Bytes).Clock,
+            _ when type == typeof(Guid) => json => StoredScalars.Read(read, json).Guid,
             _ => json => JsonSerializer.Deserialize(json.Bytes, type, Options)!,
         };
     }

@@ -17,6 +17,7 @@ internal sealed class TableColumn
         Source = source;
         Ordinal = ordinal;
         Name = source.Name;
+        JsonStart = [(byte)',', .. StoredJson.Write(Name), (byte)':'];
         Type = Values.StoredTypeOf(mapping);
         IsJson =
             mapping is StructuralJsonTypeMapping || (mapping.ElementTypeMapping is not null && Type == typeof(string));
@@ -37,6 +38,9 @@ internal sealed class TableColumn
     public int Ordinal { get; }
 
     public string Name { get; }
+
+    /// <summary>What stands in front of its value in a row: a comma, its name in quotes, and a colon.</summary>
+    public byte[] JsonStart { get; }
 
     /// <summary>The type of its values in a query. That is string for a column of JSON.</summary>
     public Type Type { get; }

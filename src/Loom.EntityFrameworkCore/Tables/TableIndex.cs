@@ -48,8 +48,10 @@ internal sealed class TableIndex
     public bool IsFiltered => Definition?.Selector.Where is not null;
 
     /// <summary>Returns whether a column has the order of queries here. Keys hold text by its bytes instead.</summary>
-    public bool Orders(TableColumn column) =>
-        column.Form != KeyForms.String || (!IsKey && column.Type == typeof(string));
+    public bool Orders(TableColumn column) => CanOrder(column) && (!IsKey || column.Form != KeyForms.String);
+
+    /// <summary>Returns whether an index on a column has the order of queries.</summary>
+    public static bool CanOrder(TableColumn column) => column.Form != KeyForms.String || column.Type == typeof(string);
 
     /// <summary>Encodes the values of its first columns.</summary>
     public byte[] Encode(ReadOnlySpan<object?> values)
@@ -112,6 +114,10 @@ internal readonly record struct PositionRange(byte[] Start, byte[] End)
 
     /// <summary>Returns the positions that go on behind a value and the separator.</summary>
     public static PositionRange Under(ReadOnlySpan<byte> value) => new([.. value, 0], [.. value, 1]);
+
+    /// <summary>Returns the part that a scan has read when it has arrived at a position.</summary>
+    public PositionRange Through(ReadOnlySpan<byte> position, bool isDescending) =>
+        isDescending ? this with { Start = position.ToArray() } : this with { End = [.. position, 0] };
 
     public bool Contains(ReadOnlySpan<byte> position) =>
         position.SequenceCompareTo(Start) >= 0 && position.SequenceCompareTo(End) < 0;

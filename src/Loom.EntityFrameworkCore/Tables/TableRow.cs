@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.Text.Json;
 using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Model;
@@ -6,33 +7,145 @@ using Loom.EntityFrameworkCore.Model;
 namespace Loom.EntityFrameworkCore.Tables;
 
 /// <summary>One version of a row. It finds a column in its JSON when that is first read.</summary>
-/// <param name="table">Its table.</param>
-/// <param name="id">Its primary key, as the end of its record's key.</param>
-/// <param name="stored">Its JSON.</param>
-/// <param name="revision">The revision that wrote it, or <see cref="Uncommitted"/>.</param>
-internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> stored, long revision)
-    : IHasWeight
+/// <remarks>A scan lends one such object for all its rows. Whoever needs a lent row after the next one must copy it.</remarks>
+internal sealed class TableRow : IHasWeight
 {
     public const long Uncommitted = long.MaxValue;
 
-    private readonly Scalar json = Scalar.OfJson(stored);
+    private readonly Table table;
+    private Scalar json;
 
-    // Where each column's JSON starts and ends, for the members that have been walked so far. No value starts at 0.
+    // Where the JSON of each column lies that has been found so far. No value starts at 0.
     private (int Start, int Length)[]? places;
-    private int walked;
-    private int nextOrdinal;
+
+    // The end of the last value that was found, or 0.
+    private int behindLast;
+    private bool isWalked;
+    private object?[]? decoded;
+
+    /// <param name="table">Its table.</param>
+    /// <param name="id">Its primary key, as the end of its record's key.</param>
+    /// <param name="stored">Its JSON.</param>
+    /// <param name="revision">The revision that wrote it, or <see cref="Uncommitted"/>.</param>
+    public TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> stored, long revision)
+    {
+        this.table = table;
+        Assign(id, stored, revision);
+    }
+
+    /// <summary>Creates the object in which a scan lends its rows.</summary>
+    public TableRow(Table table)
+    {
+        this.table = table;
+        IsLent = true;
+    }
 
     public Table Table => table;
 
-    public ReadOnlyMemory<byte> Id => id;
+    public ReadOnlyMemory<byte> Id { get; private set; }
 
-    public ReadOnlyMemory<byte> Json => stored;
+    public ReadOnlyMemory<byte> Json { get; private set; }
 
-    public long Revision => revision;
+    public long Revision { get; private set; }
 
-    public long Bytes => 200 + id.Length + stored.Length + (8L * table.Columns.Length);
+    public bool IsLent { get; }
 
-    public object? this[TableColumn column] => TryFind(column, out Scalar value) ? column.Read(value) : column.Missing;
+    public long Bytes =>
+        200 + Id.Length + Json.Length + (8L * table.Columns.Length) + (decoded is null ? 0 : Values.Weigh(decoded));
+
+    public object? this[TableColumn column] =>
+        decoded?[column.Ordinal] ?? (TryFind(column, out Scalar value) ? column.Read(value) : column.Missing);
+
+    /// <summary>Creates a row that has only some columns, for a query that reads no others.</summary>
+    public static TableRow OfValues(Table table, TableColumn[] columns, ReadOnlySpan<object?> values)
+    {
+        ArrayBufferWriter<byte> buffer = new(64);
+        buffer.Write("{"u8);
+        for (int i = 0; i < values.Length; i++)
+        {
+            buffer.Write(columns[i].JsonStart.AsSpan(i == 0 ? 1 : 0));
+            buffer.Write(columns[i].JsonOf(values[i]));
+        }
+
+        buffer.Write("}"u8);
+        return new(table, default, buffer.WrittenMemory, 0);
+    }
+
+    /// <summary>Makes this lent object stand for another row.</summary>
+    public TableRow Lend(ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> stored, long revision)
+    {
+        Debug.Assert(IsLent, "Others may hold a row that is not lent.");
+        Assign(id, stored, revision);
+        places.AsSpan().Clear();
+        behindLast = 0;
+        isWalked = false;
+        return this;
+    }
+
+    /// <summary>Returns the whole row as an object that stays valid.</summary>
+    public TableRow Owned() => IsLent ? new(table, Id.ToArray(), Json.ToArray(), Revision) : this;
+
+    /// <summary>Returns a row that stays valid, and has only some columns and no id.</summary>
+    public TableRow Narrowed(ReadOnlySpan<TableColumn> columns)
+    {
+        byte[] narrow = new byte[SizeOf(columns)];
+        CopyTo(narrow, columns);
+        return new(table, default, narrow, Revision);
+    }
+
+    /// <summary>Returns the size of the JSON that <see cref="CopyTo"/> writes.</summary>
+    public int SizeOf(ReadOnlySpan<TableColumn> columns)
+    {
+        if (columns.Length == table.Columns.Length)
+        {
+            return json.Length;
+        }
+
+        int bytes = 1;
+        foreach (TableColumn column in columns)
+        {
+            bytes += Locate(column) is (not 0, int length) ? column.JsonStart.Length + length : 0;
+        }
+
+        return Math.Max(2, bytes);
+    }
+
+    /// <summary>Writes the JSON of a row that has only some columns. The target must have its exact size.</summary>
+    public void CopyTo(Span<byte> target, ReadOnlySpan<TableColumn> columns)
+    {
+        if (columns.Length == table.Columns.Length)
+        {
+            json.Bytes.CopyTo(target);
+            return;
+        }
+
+        Span<byte> rest = target;
+        foreach (TableColumn column in columns)
+        {
+            if (Locate(column) is (not 0 and int start, int length))
+            {
+                column.JsonStart.CopyTo(rest);
+                json.Bytes.Slice(start, length).CopyTo(rest[column.JsonStart.Length..]);
+                rest = rest[(column.JsonStart.Length + length)..];
+            }
+        }
+
+        target[0] = (byte)'{';
+        target[^1] = (byte)'}';
+    }
+
+    /// <summary>Reads some columns now, for a row that a query will meet many times.</summary>
+    public TableRow Decode(ReadOnlySpan<TableColumn> columns)
+    {
+        object?[] values = new object?[table.Columns.Length];
+        foreach (TableColumn column in columns)
+        {
+            values[column.Ordinal] = this[column];
+        }
+
+        decoded = values;
+        return this;
+    }
 
     /// <summary>Creates a row. A column that the values lack is null.</summary>
     /// <exception cref="LoomDbException">A value does not fit its column.</exception>
@@ -66,7 +179,7 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
     /// <exception cref="LoomDbException">A value does not fit its column.</exception>
     public TableRow With(IReadOnlyDictionary<TableColumn, object?> values)
     {
-        ArrayBufferWriter<byte> buffer = new(stored.Length + 512);
+        ArrayBufferWriter<byte> buffer = new(Json.Length + 512);
         using (Utf8JsonWriter writer = new(buffer, StoredJson.WriterOptions))
         {
             writer.WriteStartObject();
@@ -99,7 +212,7 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
             writer.WriteEndObject();
         }
 
-        return new(table, id, buffer.WrittenSpan.ToArray(), Uncommitted);
+        return new(table, IsLent ? Id.ToArray() : Id, buffer.WrittenSpan.ToArray(), Uncommitted);
     }
 
     private static void Write(Utf8JsonWriter writer, TableColumn column, object? value)
@@ -115,24 +228,72 @@ internal sealed class TableRow(Table table, ReadOnlyMemory<byte> id, ReadOnlyMem
         }
     }
 
+    private void Assign(ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> stored, long revision)
+    {
+        Id = id;
+        Json = stored;
+        Revision = revision;
+        json = Scalar.OfJson(stored);
+    }
+
     private bool TryFind(TableColumn column, out Scalar value)
     {
+        (int start, int length) = Locate(column);
+        value = start == 0 || json.Bytes[start] == 'n' ? Scalar.Null : json.Slice(ScalarKind.Json, start, length);
+        return start != 0;
+    }
+
+    /// <summary>Returns where the JSON of a column lies, or zeros if the row lacks it.</summary>
+    private (int Start, int Length) Locate(TableColumn column)
+    {
         places ??= new (int, int)[table.Columns.Length];
-        if (places[column.Ordinal].Start == 0)
+        ref (int Start, int Length) place = ref places[column.Ordinal];
+        if (place.Start != 0 || isWalked)
         {
-            for (JsonItems items = new(json, walked); places[column.Ordinal].Start == 0 && items.MoveNext(); )
+            return place;
+        }
+
+        ReadOnlySpan<byte> all = json.Bytes;
+        if (Search(all, column.JsonStart) is > 0 and int start)
+        {
+            behindLast = JsonItems.EndOfValue(all, start);
+            return place = (start, behindLast - start);
+        }
+
+        Walk(places);
+        return place;
+    }
+
+    /// <summary>Finds a member without looking at the others. It returns where its value starts, or 0 if only a walk can tell.</summary>
+    /// <remarks>A text escapes its quotes, so a name in quotes can only belong to the row, or to an object inside it.</remarks>
+    private int Search(ReadOnlySpan<byte> all, ReadOnlySpan<byte> name)
+    {
+        // Mostly the member follows the last one, or the brace that has the place of its comma.
+        int at = behindLast;
+        if (!all[(at + 1)..].StartsWith(name[1..]))
+        {
+            at = all.IndexOf(name);
+            if (at < 0 || all[1..at].Contains((byte)'{'))
             {
-                walked = items.Position;
-                if (ColumnOf(items.Current, ref nextOrdinal) is { } found)
-                {
-                    places[found.Ordinal] = (items.Current.ValueStart, items.Current.ValueLength);
-                }
+                return 0;
             }
         }
 
-        (int start, int length) = places[column.Ordinal];
-        value = start == 0 || json.Bytes[start] == 'n' ? Scalar.Null : json.Slice(ScalarKind.Json, start, length);
-        return start != 0;
+        return all[at + name.Length] > ' ' ? at + name.Length : 0;
+    }
+
+    private void Walk((int Start, int Length)[] found)
+    {
+        int next = 0;
+        for (JsonItems items = new(json); items.MoveNext(); )
+        {
+            if (ColumnOf(items.Current, ref next) is { } column)
+            {
+                found[column.Ordinal] = (items.Current.ValueStart, items.Current.ValueLength);
+            }
+        }
+
+        isWalked = true;
     }
 
     /// <summary>Finds the column of a member. Rows mostly have the order of the model, so the search starts behind the last.</summary>

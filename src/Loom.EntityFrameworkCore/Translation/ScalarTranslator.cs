@@ -1,5 +1,6 @@
 using System.Linq.Expressions;
 using System.Reflection;
+using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Query;
 using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
 
@@ -96,6 +97,22 @@ internal sealed class ScalarTranslator(
         )
         {
             return calls.Call(Functions.ConcatWithSeparator, typeof(string), all);
+        }
+
+        if (
+            methodCallExpression.Method is { Name: nameof(DbFunctionsExtensions.Like) } like
+            && like.DeclaringType == typeof(DbFunctionsExtensions)
+            && compilation.ContextOptions.Extensions.Any(one => one is IQueryOptions { LikeIgnoresCase: true })
+        )
+        {
+            return base.VisitMethodCall(
+                Expression.Call(
+                    typeof(LoomDbFunctionsExtensions),
+                    nameof(LoomDbFunctionsExtensions.ILike),
+                    [typeof(string)],
+                    [.. methodCallExpression.Arguments]
+                )
+            );
         }
 
         return TryContainsTuple(methodCallExpression) ?? base.VisitMethodCall(methodCallExpression);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Tests.Support;
 using Microsoft.EntityFrameworkCore;
@@ -54,6 +55,41 @@ public sealed class QueryTests : ShopTests
     [TestCaseSource(nameof(Plans))]
     public void ToQueryString_shows_the_key_or_the_index((string Plan, Func<ShopDb, IQueryable> Query) one) =>
         Assert.That(one.Query(Open()).ToQueryString(), Does.Contain(one.Plan));
+
+    [Test]
+    public async Task Like_ignores_case_only_in_a_context_that_asks_for_it()
+    {
+        await SaveManyAsync([new Product { Name = "Pear" }, new Product { Name = "pe_r" }]);
+
+        Assert.That(await CountAsync(Open()), Is.EqualTo((1, 0)));
+        Assert.That(await CountAsync(Open(loom => loom.UseCaseInsensitiveLike())), Is.EqualTo((2, 1)));
+        Assert.That(await CountAsync(Open()), Is.EqualTo((1, 0)));
+
+        static async Task<(int, int)> CountAsync(ShopDb db) =>
+            (
+                await db.Products.CountAsync(one => EF.Functions.Like(one.Name, "pe%")),
+                await db.Products.CountAsync(one => EF.Functions.Like(one.Name, "PE!_R", "!"))
+            );
+    }
+
+    [TestCase("null")]
+    [TestCase("""{ "a": [1, 2.50, "é"], /* why */ }""")]
+    public async Task A_JSON_document_comes_back_as_it_was_written(string text)
+    {
+        using JsonDocument document = JsonDocument.Parse(
+            text,
+            new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip }
+        );
+        DbContext db = OpenModel(model => model.Entity<Form>().Property(one => one.Document).HasColumnType("jsonb"));
+        db.AddRange(new Form(1, document, document.RootElement), new Form(2, null, null));
+        await db.SaveChangesAsync();
+
+        Form[] read = await db.Set<Form>().AsNoTracking().OrderBy(one => one.Id).ToArrayAsync();
+
+        Assert.That(read[0].Document!.RootElement.GetRawText(), Is.EqualTo(text));
+        Assert.That(read[0].Element!.Value.GetRawText(), Is.EqualTo(text));
+        Assert.That(read[1], Is.EqualTo(new Form(2, null, null)));
+    }
 
     [Test]
     public async Task A_list_of_tuples_finds_the_rows_that_have_all_items_of_one()
@@ -213,4 +249,6 @@ public sealed class QueryTests : ShopTests
             Is.EqualTo(LoomSqlStates.NumericValueOutOfRange)
         );
     }
+
+    public sealed record Form(int Id, JsonDocument? Document, JsonElement? Element);
 }

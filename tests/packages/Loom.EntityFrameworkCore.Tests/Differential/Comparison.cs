@@ -1,5 +1,7 @@
 using System.Data.Common;
 using System.Reflection;
+using Loom.EntityFrameworkCore.Execution;
+using Loom.EntityFrameworkCore.Storage;
 using Loom.Testing;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
@@ -10,7 +12,7 @@ using NUnit.Framework;
 
 namespace Loom.EntityFrameworkCore.Tests.Differential;
 
-/// <summary>One drawn model in three databases: PostgreSQL, Loom, and Loom without the indexes that enforce nothing.</summary>
+/// <summary>One drawn model in PostgreSQL, and in Loom three times: as it is, without plain indexes, and with the ways of large tables.</summary>
 internal sealed class Comparison : IAsyncDisposable
 {
     private readonly LoomTestStore store = new();
@@ -31,6 +33,10 @@ internal sealed class Comparison : IAsyncDisposable
             new("Loom without plain indexes", model, new DbContextOptionsBuilder().UseLoom(store.Store, "bare"))
             {
                 HasPlainIndexes = false,
+            },
+            new("Loom as on large tables", model, new DbContextOptionsBuilder().UseLoom(store.Store, "large"))
+            {
+                ActsAsIfLarge = true,
             },
         ];
     }
@@ -124,6 +130,8 @@ internal sealed class Comparison : IAsyncDisposable
                 : null;
         await (guarded?.CreateSavepointAsync("statement") ?? Task.CompletedTask);
         side.Commands.Texts.Clear();
+        Snapshot.RowsBeforeSweep.Value = side.ActsAsIfLarge ? 3 : null;
+        RepeatedSeek.LeastCost.Value = side.ActsAsIfLarge ? 5 : null;
         try
         {
             return await step.Run(side);
@@ -165,6 +173,9 @@ internal sealed class Comparison : IAsyncDisposable
         public string? Schema { get; init; }
 
         public bool HasPlainIndexes { get; init; } = true;
+
+        /// <summary>Whether its scans follow the disk, and its joins use hash tables, after a few rows.</summary>
+        public bool ActsAsIfLarge { get; init; }
 
         public CommandTexts Commands { get; } = new();
 
