@@ -35,7 +35,8 @@ internal sealed record Aggregate(AggregateKind Kind, Eval? Argument, bool IsDist
 internal sealed class Total(Aggregate aggregate, Holding memory)
 {
     private readonly HashSet<object?>? seen = aggregate.IsDistinct ? new(ValueEquality.Instance) : null;
-    private readonly List<SortItem>? texts = aggregate.Kind == AggregateKind.Join ? [] : null;
+    private readonly List<object>? texts = aggregate.Kind == AggregateKind.Join ? [] : null;
+    private readonly SortKeys? textKeys = aggregate.Kind == AggregateKind.Join ? new(aggregate.Ascends, memory) : null;
     private long count;
     private object? value;
 
@@ -73,8 +74,9 @@ internal sealed class Total(Aggregate aggregate, Holding memory)
                 value = next;
                 break;
             case AggregateKind.Join:
-                texts!.Add(new(run.Evaluate(aggregate.Keys), count, [next]));
-                memory.Add(texts[^1].Bytes);
+                texts!.Add(next);
+                textKeys!.Add(run.Evaluate(aggregate.Keys));
+                memory.Add(16 + Values.Weigh(next));
                 break;
         }
     }
@@ -97,8 +99,7 @@ internal sealed class Total(Aggregate aggregate, Holding memory)
     private string JoinTexts(PlanRun run)
     {
         string separator = aggregate.Separator!(run) is { } given ? Values.AsText(given) : "";
-        Sorting.Sort(texts!, aggregate.Ascends, run.Meter);
-        string[] parts = [.. texts!.Select(item => Values.AsText(item.Saved[0]!))];
+        string[] parts = Array.ConvertAll(textKeys!.Sort(run.Meter), row => Values.AsText(texts![row]));
         Texts.RequireLength(parts.Sum(part => (long)part.Length + separator.Length));
         return string.Join(separator, parts);
     }

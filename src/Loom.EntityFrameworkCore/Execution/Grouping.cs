@@ -12,19 +12,22 @@ internal sealed record Grouping(Cursor Input, int[] Slots, Eval[] Keys, Aggregat
     public IEnumerable<bool> Rows(PlanRun run)
     {
         using Holding memory = new(run.Meter);
-        OrderedDictionary<object, (object?[] First, Total[] Totals)> groups = new(ValueEquality.Instance);
+        SavedRows firsts = new(run, Slots, memory);
+        OrderedDictionary<object, Total[]> groups = new(ValueEquality.Instance);
         object?[] key = new object?[Keys.Length];
+        Total[]? totals = null;
         foreach (bool _ in Input(run))
         {
             run.RowsUsed++;
             run.Evaluate(Keys, key);
-            if (!groups.TryGetValue(key, out (object?[] First, Total[] Totals) group))
+            if ((totals is null || key.Length > 0) && !groups.TryGetValue(key, out totals))
             {
-                groups[key.Clone()] = group = (run.Save(Slots), NewTotals(memory));
-                memory.Add(96 + (96L * Aggregates.Length) + Values.Weigh(key) + Values.Weigh(group.First));
+                groups[key.Clone()] = totals = NewTotals(memory);
+                firsts.Add();
+                memory.Add(96 + (96L * Aggregates.Length) + Values.Weigh(key));
             }
 
-            foreach (Total total in group.Totals)
+            foreach (Total total in totals)
             {
                 total.Add(run);
             }
@@ -32,12 +35,15 @@ internal sealed record Grouping(Cursor Input, int[] Slots, Eval[] Keys, Aggregat
 
         if (Keys.Length == 0 && groups.Count == 0)
         {
-            groups[key] = (new object?[Slots.Length], NewTotals(memory));
+            Array.ForEach(Slots, slot => run.Slots[slot] = null);
+            groups[key] = NewTotals(memory);
+            firsts.Add();
         }
 
-        foreach ((object?[] first, Total[] totals) in groups.Values)
+        for (int group = 0; group < groups.Count; group++)
         {
-            run.Restore(Slots, first);
+            firsts.Restore(group);
+            totals = groups.GetAt(group).Value;
             for (int i = 0; i < totals.Length; i++)
             {
                 run.Slots[Aggregates[i].Slot] = totals[i].Result(run);

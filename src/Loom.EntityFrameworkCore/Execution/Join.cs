@@ -15,23 +15,41 @@ internal sealed record Join(Cursor Input, Source Table, int Slot, Func<PlanRun, 
     /// <summary>The slots of the input, if a row of the table stays when nothing matches it. Otherwise null.</summary>
     public int[]? KeepsRight { get; init; }
 
-    public IEnumerable<bool> Rows(PlanRun run)
+    /// <summary>Finds the only row that may match, or null. It is cheaper than <see cref="Table"/>, but most joins have none.</summary>
+    public Eval? Lookup { get; init; }
+
+    public IEnumerable<bool> Rows(PlanRun run) =>
+        KeepsRight is not null ? WithAllRows(run)
+        : Lookup is not null ? WithOneRow(run)
+        : Matching(run, Table, onMatch: null);
+
+    private IEnumerable<bool> WithOneRow(PlanRun run)
     {
-        using Holding? memory = KeepsRight is null ? null : new(run.Meter);
-        List<object>? all = memory is null ? null : ReadAll(run, memory);
-        HashSet<object>? matched = all is null ? null : new(ReferenceEqualityComparer.Instance);
+        foreach (bool _ in Input(run))
+        {
+            if (Lookup!(run) is { } row && Offer(run, row))
+            {
+                yield return true;
+            }
+            else if (KeepsLeft)
+            {
+                run.Slots[Slot] = null;
+                yield return true;
+            }
+        }
+    }
+
+    private IEnumerable<bool> Matching(PlanRun run, Source table, Action? onMatch)
+    {
         foreach (bool _ in Input(run))
         {
             bool hasMatch = false;
-            foreach (object row in all ?? Table(run))
+            foreach (object row in table(run))
             {
-                run.Meter.Tick();
-                run.RowsRead[Slot]++;
-                run.Slots[Slot] = row;
-                if (Matches?.Invoke(run) != false)
+                if (Offer(run, row))
                 {
                     hasMatch = true;
-                    matched?.Add(row);
+                    onMatch?.Invoke();
                     yield return true;
                 }
             }
@@ -42,24 +60,47 @@ internal sealed record Join(Cursor Input, Source Table, int Slot, Func<PlanRun, 
                 yield return true;
             }
         }
+    }
 
-        foreach (object row in all?.Where(one => !matched!.Contains(one)) ?? [])
+    private IEnumerable<bool> WithAllRows(PlanRun run)
+    {
+        using Holding memory = new(run.Meter);
+        SavedRows all = new(run, [Slot], memory);
+        foreach (object row in Table(run))
         {
-            run.Restore(KeepsRight!, new object?[KeepsRight!.Length]);
             run.Slots[Slot] = row;
+            all.Add();
+        }
+
+        bool[] isMatched = new bool[all.Count];
+        int present = 0;
+        foreach (bool row in Matching(run, Again, () => isMatched[present] = true))
+        {
+            yield return row;
+        }
+
+        foreach (int unmatched in Enumerable.Range(0, all.Count).Where(number => !isMatched[number]))
+        {
+            Array.ForEach(KeepsRight!, slot => run.Slots[slot] = null);
+            all.Restore(unmatched);
             yield return true;
+        }
+
+        IEnumerable<object> Again(PlanRun same)
+        {
+            for (present = 0; present < all.Count; present++)
+            {
+                all.Restore(present);
+                yield return same.Slots[Slot]!;
+            }
         }
     }
 
-    private List<object> ReadAll(PlanRun run, Holding memory)
+    private bool Offer(PlanRun run, object row)
     {
-        List<object> all = [];
-        foreach (object row in Table(run))
-        {
-            all.Add(run.Keep(Slot, row));
-            memory.Add(32 + Values.Weigh(all[^1]));
-        }
-
-        return all;
+        run.Meter.Tick();
+        run.RowsRead[Slot]++;
+        run.Slots[Slot] = row;
+        return Matches?.Invoke(run) != false;
     }
 }

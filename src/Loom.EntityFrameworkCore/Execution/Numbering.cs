@@ -16,35 +16,33 @@ internal sealed record Numbering(Eval[] Partitions, Eval[] Keys, bool[] Ascends,
     public IEnumerable<bool> Rows(PlanRun run, Cursor input, int[] slots)
     {
         using Holding memory = new(run.Meter);
-        List<object?[]> all = [];
-        Dictionary<object, List<SortItem>> partitions = new(ValueEquality.Instance);
+        SavedRows all = new(run, slots, memory);
+        SortKeys keys = new([true, .. Ascends], memory);
+        Dictionary<object, object> partitions = new(ValueEquality.Instance);
         foreach (bool _ in input(run))
         {
-            object?[] key = run.Evaluate(Partitions);
-            if (!partitions.TryGetValue(key, out List<SortItem>? items))
+            object?[] values = run.Evaluate(Partitions);
+            if (!partitions.TryGetValue(values, out object? partition))
             {
-                memory.Add(128 + Values.Weigh(key));
-                partitions[key] = items = [];
+                memory.Add(64 + Values.Weigh(values));
+                partitions[values] = partition = partitions.Count;
             }
 
-            items.Add(new(run.Evaluate(Keys), all.Count, run.Save(slots)));
-            all.Add(items[^1].Saved);
-            memory.Add(32 + items[^1].Bytes);
+            keys.Add([partition, .. run.Evaluate(Keys)]);
+            all.Add();
         }
 
-        int place = Array.IndexOf(slots, Slot);
-        foreach (List<SortItem> items in partitions.Values)
+        long[] counts = new long[partitions.Count];
+        long[] numbers = new long[all.Count];
+        foreach (int row in keys.Sort(run.Meter))
         {
-            Sorting.Sort(items, Ascends, run.Meter);
-            for (int i = 0; i < items.Count; i++)
-            {
-                items[i].Saved[place] = i + 1L;
-            }
+            numbers[row] = ++counts[(int)keys[row, 0]!];
         }
 
-        foreach (object?[] saved in all)
+        for (int row = 0; row < all.Count; row++)
         {
-            run.Restore(slots, saved);
+            all.Restore(row);
+            run.Slots[Slot] = numbers[row];
             yield return true;
         }
     }

@@ -1,12 +1,14 @@
-using System.Diagnostics.CodeAnalysis;
+using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
-using Loom.EntityFrameworkCore.Tables;
 
 namespace Loom.EntityFrameworkCore.Execution;
 
 /// <summary>Computes one value from the present rows of a run.</summary>
 internal delegate object? Eval(PlanRun run);
+
+/// <summary>Computes one value without creating an object for it. It is valid until a slot moves on.</summary>
+internal delegate Scalar TypedEval(PlanRun run);
 
 /// <summary>Gives the rows of a query or a subquery, each as the values of its columns.</summary>
 internal delegate IEnumerable<object?[]> Query(PlanRun run);
@@ -62,31 +64,6 @@ internal sealed class PlanRun(RowView view, object?[] arguments, TableRead?[] re
         for (int i = 0; i < all.Length; i++)
         {
             values[i] = all[i](this);
-        }
-    }
-
-    /// <summary>Returns a row of a slot as an object that stays valid. A scan only lends its rows.</summary>
-    [return: NotNullIfNotNull(nameof(row))]
-    public object? Keep(int slot, object? row) => row is TableRow stored ? reads[slot]!.Keep(stored) : row;
-
-    /// <summary>Returns the present rows of some slots, for an operator that comes back to them later.</summary>
-    public object?[] Save(int[] some)
-    {
-        object?[] saved = new object?[some.Length];
-        for (int i = 0; i < some.Length; i++)
-        {
-            saved[i] = Keep(some[i], Slots[some[i]]);
-        }
-
-        return saved;
-    }
-
-    public void Restore(int[] some, object?[] saved)
-    {
-        Meter.Tick();
-        for (int i = 0; i < some.Length; i++)
-        {
-            Slots[some[i]] = saved[i];
         }
     }
 }

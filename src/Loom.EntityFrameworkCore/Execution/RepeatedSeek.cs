@@ -1,4 +1,3 @@
-using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
 
@@ -6,79 +5,89 @@ namespace Loom.EntityFrameworkCore.Execution;
 
 /// <summary>Finds the rows with equal values for each outer row, in the way that has turned out to be the cheapest.</summary>
 /// <remarks>
-/// Loom keeps no statistics, so a plan cannot know how many outer rows will come. It starts with seeks, and remembers the first
-/// parents. Once the seeks have cost a part of what a scan costs, it reads the table into a hash table, if that fits.
+/// Loom keeps no statistics, so a plan cannot know how many outer rows will come. It starts with seeks. Once those have cost
+/// a part of what a scan costs, it reads the table into a hash table, if that fits.
 /// </remarks>
 /// <param name="Seek">The seek, which has no other bounds than its equal values.</param>
-/// <param name="Own">The columns that those values are compared with.</param>
-/// <param name="IsSingle">Whether it finds at most one row.</param>
-/// <param name="ExpectsMany">Whether the outer rows come from a whole table, so that the scan will probably pay.</param>
+/// <param name="Own">The key of a row of the table.</param>
+/// <param name="Outer">The key that the outer row asks for.</param>
 /// <param name="Memo">The memo for its state.</param>
-internal sealed record RepeatedSeek(Seek Seek, Eval[] Own, bool IsSingle, bool ExpectsMany, int Memo)
+internal sealed record RepeatedSeek(Seek Seek, KeyEval Own, KeyEval Outer, int Memo)
 {
-    private const long MaxRememberedBytes = 256 << 10;
-
     // Costs are in rows that a scan reads into a hash table in the same time.
     private const int KeyCost = 3;
-    private const int IndexCost = 8;
+    private const int IndexCost = 10;
 
-    /// <summary>For tests: replaces the cost below which no hash table is considered.</summary>
-    internal static AsyncLocal<int?> LeastCost { get; } = new();
+    /// <summary>For tests: the cost at which a hash table is built, whatever the size of the table.</summary>
+    internal static AsyncLocal<int?> CostOfHash { get; } = new();
 
+    /// <summary>Whether it finds at most one row.</summary>
+    public bool IsSingle { get; init; }
+
+    /// <summary>Whether the outer rows come from a whole table, so that the scan will probably pay.</summary>
+    public bool ExpectsMany { get; init; }
+
+    /// <summary>Returns the rows. Each is valid until the next.</summary>
     public IEnumerable<object> Rows(PlanRun run)
     {
-        State state = (State)(run.Memos[Memo] ??= new State(Own.Length));
-        object?[] equal = state.Values;
-        run.Evaluate(Seek.Equal, equal);
-        if (Seek.FindsNothing(equal))
+        if (Outer(run) is not { } key)
         {
             return [];
         }
 
-        if (state.Hash is null && state.Parents.TryGetValue(equal, out object[]? known))
+        State state = StateOf(run);
+        return state.Hash?.Find(key) ?? Read(run, state);
+    }
+
+    /// <summary>Returns the only row, or null. It needs keys that only equal values share.</summary>
+    public object? Find(PlanRun run)
+    {
+        if (Outer(run) is not { } key)
         {
-            return known;
+            return null;
         }
 
-        if (state.Hash is null && state.Cost >= state.NextLook)
+        // The children of one parent mostly follow each other.
+        State state = StateOf(run);
+        if (state.LastKey != key)
+        {
+            state.LastRow = state.Hash is { } hash ? hash.First(key) : FirstOf(Read(run, state));
+            state.LastKey = key;
+        }
+
+        return state.LastRow;
+    }
+
+    private static TableRow? FirstOf(IEnumerable<object> rows)
+    {
+        foreach (object row in rows)
+        {
+            return ((TableRow)row).Owned();
+        }
+
+        return null;
+    }
+
+    private State StateOf(PlanRun run)
+    {
+        State state = (State)(run.Memos[Memo] ??= new State());
+        if (state.Cost >= state.NextLook)
         {
             Consider(run, state);
         }
 
-        if (state.Hash is { } hash)
-        {
-            return hash.Find(equal);
-        }
-
-        if (Seek.TryCover(run, equal) is { } covered)
-        {
-            return covered;
-        }
-
-        state.Cost += IsSingle && Seek.Index.IsKey ? KeyCost : IndexCost;
-        IEnumerable<object> rows = Seek.Read(run, equal);
-        return IsSingle && state.ParentBytes < MaxRememberedBytes ? Remember(run, state, rows) : rows;
+        return state;
     }
 
-    private object[] Remember(PlanRun run, State state, IEnumerable<object> found)
+    private IEnumerable<object> Read(PlanRun run, State state)
     {
-        TableRead read = Seek.Table;
-        List<object> rows = new(1);
-        foreach (TableRow row in found.Cast<TableRow>())
-        {
-            rows.Add(read.IsTarget ? row.Owned() : row.Narrowed(read.Columns).Decode(read.Columns));
-        }
-
-        object[] kept = [.. rows];
-        long bytes = Values.Weigh(state.Values) + Values.Weigh(kept);
-        if (!run.Meter.TryHoldSpare(bytes))
-        {
-            state.ParentBytes = MaxRememberedBytes;
-            return kept;
-        }
-
-        state.ParentBytes += bytes;
-        return state.Parents[state.Values.Clone()] = kept;
+        object?[] equal = run.Evaluate(Seek.Equal);
+        IEnumerable<object>? covered = Seek.TryCover(run, equal);
+        state.Cost +=
+            IsSingle && Seek.Index.IsKey ? KeyCost
+            : covered is null ? IndexCost
+            : 0;
+        return covered ?? Seek.Read(run, equal);
     }
 
     private void Consider(PlanRun run, State state)
@@ -92,9 +101,8 @@ internal sealed record RepeatedSeek(Seek Seek, Eval[] Own, bool IsSingle, bool E
         }
 
         TableIndex key = Seek.Table.Table.Key;
-        long rows = run.View.Stored.Count(key, PositionRange.All);
-        long worthwhile = ExpectsMany ? rows / 8 : rows;
-        if (state.Cost < worthwhile && LeastCost.Value is null)
+        long worthwhile = run.View.Stored.Count(key, PositionRange.All) / (ExpectsMany ? 8 : 1);
+        if (state.Cost < worthwhile && CostOfHash.Value is null)
         {
             state.NextLook = worthwhile;
             return;
@@ -123,20 +131,17 @@ internal sealed record RepeatedSeek(Seek Seek, Eval[] Own, bool IsSingle, bool E
         }
     }
 
-    private sealed class State(int values)
+    private sealed class State
     {
-        /// <summary>The values of the present outer row.</summary>
-        public object?[] Values { get; } = new object?[values];
-
-        public Dictionary<object, object[]> Parents { get; } = new(ValueEquality.Instance);
-
-        public long ParentBytes { get; set; }
-
         public long Cost { get; set; }
 
         /// <summary>The cost at which to consider a hash table next.</summary>
-        public long NextLook { get; set; } = LeastCost.Value ?? 1024;
+        public long NextLook { get; set; } = CostOfHash.Value ?? 64;
 
         public RowHash? Hash { get; set; }
+
+        public UInt128? LastKey { get; set; }
+
+        public object? LastRow { get; set; }
     }
 }

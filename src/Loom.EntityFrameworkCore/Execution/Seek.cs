@@ -70,9 +70,12 @@ internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, boo
         }
 
         // Equal values of other types can differ, as 1.0 and 1.00 do.
-        if (!Array.TrueForAll(equal, value => value is int or long or short or Guid) || !AreWholeOrGuids(equal.Length))
+        for (int i = 0; i < equal.Length; i++)
         {
-            return null;
+            if (equal[i] is not (int or long or short or Guid) || !Index.Columns[i].IsIdentifier)
+            {
+                return null;
+            }
         }
 
         return run.View.TryCount(Index, Index.RangeOf(equal)) switch
@@ -80,7 +83,7 @@ internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, boo
             null => null,
             0 => [],
             long count => Enumerable.Repeat(
-                TableRow.OfValues(Table.Table, Index.Columns, equal).Decode(Table.Columns),
+                TableRow.OfValues(Table.Table, Index.Columns, Table.Columns.Length == 0 ? [] : equal),
                 checked((int)count)
             ),
         };
@@ -99,9 +102,6 @@ internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, boo
             .Order(Values.Order);
         return listed.SelectMany(value => ReadOne(run, [.. equal, value]));
     }
-
-    private bool AreWholeOrGuids(int columns) =>
-        Index.Columns.Take(columns).All(one => one.Form is KeyForms.Integer or KeyForms.Guid);
 
     private IEnumerable<object> ReadOne(PlanRun run, object?[] equal)
     {

@@ -1,6 +1,3 @@
-using System.Runtime.ExceptionServices;
-using System.Text;
-using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Model;
 
 namespace Loom.EntityFrameworkCore.Execution;
@@ -18,117 +15,71 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
     /// <summary>Whether an index gives the rows in the order of the first key, so that only its ties are sorted.</summary>
     public bool IsPresorted { get; init; }
 
-    /// <summary>Sorts items by their keys, and lets the meter end a long sort.</summary>
-    public static void Sort(List<SortItem> items, bool[] ascends, QueryMeter meter)
-    {
-        if (items.Count < 2)
-        {
-            return;
-        }
-
-        using Holding memory = new(meter);
-        SortItem[] all = [.. items];
-        Comparison<int>[] keys = [.. ascends.Select((_, key) => OrderOf(all, key, memory))];
-        int[] order = [.. Enumerable.Range(0, all.Length)];
-        try
-        {
-            order.AsSpan().Sort(CompareItems);
-        }
-        catch (InvalidOperationException wrapper) when (wrapper.InnerException is { } cause)
-        {
-            ExceptionDispatchInfo.Throw(cause);
-        }
-
-        for (int i = 0; i < order.Length; i++)
-        {
-            items[i] = all[order[i]];
-        }
-
-        int CompareItems(int left, int right)
-        {
-            meter.Tick();
-            for (int i = 0; i < keys.Length; i++)
-            {
-                if (keys[i](left, right) is not 0 and int difference)
-                {
-                    return ascends[i] ? difference : -difference;
-                }
-            }
-
-            return all[left].Arrival.CompareTo(all[right].Arrival);
-        }
-    }
-
     /// <summary>Whether a key may have another value each time, so that it must be computed only once for a row.</summary>
     public bool IsRandom { get; init; }
 
     public IEnumerable<bool> Rows(PlanRun run)
     {
         long wanted = Wanted?.Invoke(run) ?? long.MaxValue;
-        using Holding memory = new(run.Meter);
-        using IEnumerator<bool> input = Input(run).GetEnumerator();
-        List<SortItem> items = [];
+        object?[] keys = new object?[Keys.Length];
+        object?[] inputRow = new object?[Slots.Length];
         object?[]? worst = null;
-        for (long arrival = 0; ; arrival++)
+        Batch batch = new(this, run);
+        try
         {
-            bool hasRow = wanted > 0 && input.MoveNext();
-            if (hasRow && worst is not null && !IsPresorted && !IsRandom && IsNoBetter(run, worst))
+            foreach (bool _ in Input(run))
             {
-                continue;
-            }
-
-            object?[]? keys = hasRow ? run.Evaluate(Keys) : null;
-            SortItem? next = keys is null ? null : new(keys, arrival, run.Save(Slots));
-            if (keys is null || (IsPresorted && items is [var tied, ..] && Values.Compare(keys[0], tied.Keys[0]) != 0))
-            {
-                KeepBest(items, wanted, memory, run.Meter);
-                foreach (SortItem item in items)
+                if (worst is not null && IsNoBetter(run, worst))
                 {
-                    run.Restore(Slots, item.Saved);
-                    yield return true;
+                    continue;
                 }
 
-                if (next is null)
+                run.Evaluate(Keys, keys);
+                bool endsTie = IsPresorted && batch.Keys.Count > 0 && Values.Compare(keys[0], batch.Keys[0, 0]) != 0;
+                if (endsTie || batch.Keys.Count / 2 > Math.Max(wanted, 32))
                 {
-                    yield break;
+                    // The input has not moved meanwhile, so the rows that it has lent are still valid afterwards.
+                    Exchange(run, inputRow);
+                    Batch rest = new(this, run);
+                    foreach (int row in batch.Best(wanted))
+                    {
+                        if (endsTie)
+                        {
+                            yield return true;
+                        }
+                        else
+                        {
+                            object?[] kept = batch.Keys.Of(row);
+                            rest.Add(kept);
+                            worst = IsPresorted || IsRandom ? null : kept;
+                        }
+                    }
+
+                    batch.Dispose();
+                    batch = rest;
+                    Exchange(run, inputRow);
                 }
 
-                // The input goes on from the row that it has given last.
-                run.Restore(Slots, next.Saved);
-                items.Clear();
-                memory.Dispose();
+                batch.Add(keys);
             }
 
-            if (next is not null)
+            foreach (int _ in batch.Best(wanted))
             {
-                memory.Add(next.Bytes);
-                items.Add(next);
+                yield return true;
             }
-
-            if (items.Count / 2 > Math.Max(wanted, 32))
-            {
-                KeepBest(items, wanted, memory, run.Meter);
-                worst = items[^1].Keys;
-            }
+        }
+        finally
+        {
+            batch.Dispose();
         }
     }
 
-    /// <summary>Returns the order of some items by one key. Many texts are replaced by their ranks, which compare faster.</summary>
-    private static Comparison<int> OrderOf(SortItem[] items, int key, Holding memory)
+    private void Exchange(PlanRun run, object?[] row)
     {
-        const int ManyItems = 200;
-        if (items.Length < ManyItems || !Array.TrueForAll(items, item => item.Keys[key] is null or string))
+        for (int i = 0; i < Slots.Length; i++)
         {
-            return (left, right) => Values.Compare(items[left].Keys[key], items[right].Keys[key]);
+            (row[i], run.Slots[Slots[i]]) = (run.Slots[Slots[i]], row[i]);
         }
-
-        string[] texts = [.. items.Select(item => item.Keys[key]).OfType<string>().Distinct()];
-        memory.Add(texts.Sum(text => 64L + (2 * text.Length)));
-        byte[][] encoded = Array.ConvertAll(texts, text => TextOrder.Encode(Encoding.UTF8.GetBytes(text)));
-        encoded.AsSpan().Sort(texts.AsSpan(), static (left, right) => left.AsSpan().SequenceCompareTo(right));
-        Dictionary<string, int> rankOf = texts.Index().ToDictionary(one => one.Item, one => one.Index);
-        int[] ranks = Array.ConvertAll(items, item => item.Keys[key] is string text ? rankOf[text] : -1);
-        return (left, right) => ranks[left] - ranks[right];
     }
 
     /// <summary>Returns whether the present row sorts behind some keys. Mostly its first key decides that.</summary>
@@ -145,22 +96,41 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
         return true;
     }
 
-    private void KeepBest(List<SortItem> items, long wanted, Holding memory, QueryMeter meter)
+    /// <summary>The rows that wait to be sorted.</summary>
+    private sealed class Batch : IDisposable
     {
-        Sort(items, Ascends, meter);
-        while (items.Count > wanted)
-        {
-            memory.Remove(items[^1].Bytes);
-            items.RemoveAt(items.Count - 1);
-        }
-    }
-}
+        private readonly QueryMeter meter;
+        private readonly Holding memory;
+        private readonly SavedRows rows;
 
-/// <summary>A row that waits to be sorted.</summary>
-/// <param name="Keys">The values to sort by.</param>
-/// <param name="Arrival">Its place in the input.</param>
-/// <param name="Saved">Its slots.</param>
-internal sealed record SortItem(object?[] Keys, long Arrival, object?[] Saved)
-{
-    public long Bytes { get; } = 64 + Values.Weigh(Keys) + Values.Weigh(Saved);
+        public Batch(Sorting sorting, PlanRun run)
+        {
+            meter = run.Meter;
+            memory = new(meter);
+            rows = new(run, sorting.Slots, memory);
+            Keys = new(sorting.Ascends, memory);
+        }
+
+        public SortKeys Keys { get; }
+
+        /// <summary>Saves the present row.</summary>
+        public void Add(object?[] keys)
+        {
+            Keys.Add(keys);
+            rows.Add();
+        }
+
+        /// <summary>Puts the first rows of the order into the slots, one after the other, and returns their numbers.</summary>
+        public IEnumerable<int> Best(long wanted)
+        {
+            int[] order = Keys.Sort(meter);
+            for (int i = 0; i < Math.Min(order.Length, wanted); i++)
+            {
+                rows.Restore(order[i]);
+                yield return order[i];
+            }
+        }
+
+        public void Dispose() => memory.Dispose();
+    }
 }

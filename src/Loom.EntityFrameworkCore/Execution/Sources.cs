@@ -16,11 +16,11 @@ internal static class Sources
     /// <param name="memo">The memo for the hash table.</param>
     public static Source Hashed(Source all, int slot, Eval[] own, Eval[] outer, int memo)
     {
-        return run => ((RowHash)(run.Memos[memo] ??= Build(run))).Find(run.Evaluate(outer));
+        return run => ((RowHash)(run.Memos[memo] ??= Build(run))).Find(RowHash.KeyOf(run.Evaluate(outer)));
 
         RowHash Build(PlanRun run)
         {
-            RowHash table = RowHash.Build(run, all, slot, own, Hold)!;
+            RowHash table = RowHash.Build(run, all, slot, one => RowHash.KeyOf(one.Evaluate(own)), Hold)!;
             run.RowsRead[slot] += table.Count;
             return table;
 

@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Tables;
 
 namespace Loom.EntityFrameworkCore.Execution;
@@ -26,12 +27,19 @@ internal sealed class TableRead(Table table, int slot, bool isTarget)
     /// <summary>Returns the function that reads a column of the present row.</summary>
     public Eval Use(TableColumn column)
     {
-        Columns = [.. Columns.Append(column).Distinct().OrderBy(one => one.Ordinal)];
+        Need(column);
         return run => ((TableRow?)run.Slots[slot])?[column];
     }
 
-    /// <summary>Returns what the statement needs of a row, as an object that stays valid.</summary>
-    public TableRow Keep(TableRow row) => isTarget || !row.IsLent ? row.Owned() : row.Narrowed(Columns);
+    /// <summary>Returns the function that reads a column of the present row without creating an object.</summary>
+    public TypedEval UseTyped(TableColumn column)
+    {
+        Need(column);
+        return run => ((TableRow?)run.Slots[slot])?.ScalarOf(column) ?? Scalar.Null;
+    }
+
+    private void Need(TableColumn column) =>
+        Columns = [.. Columns.Append(column).Distinct().OrderBy(one => one.Ordinal)];
 }
 
 /// <summary>What would let a statement read fewer rows of a table.</summary>

@@ -6,7 +6,7 @@ namespace Loom.EntityFrameworkCore.Planning;
 
 /// <summary>Plans a FROM clause: the order of its tables, and where each condition is tested.</summary>
 /// <remarks>
-/// Each condition is tested as soon as its tables are read, and also if an index has served it. So an index can only skip
+/// Each condition is tested as soon as its tables are read, and mostly also if an index has served it. So an index can only skip
 /// rows that the condition would reject.
 /// </remarks>
 /// <param name="scope">The SELECT.</param>
@@ -20,8 +20,8 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
     /// <summary>Whether the rows come in the order of that first key.</summary>
     public bool IsSorted { get; private set; }
 
-    /// <summary>The table that is read first, or null if that is no stored table.</summary>
-    public TableRead? First { get; private set; }
+    /// <summary>The table that is read first, if that is a scan of its primary key. Otherwise null.</summary>
+    public TableRead? FirstScan { get; private set; }
 
     public static Cursor Filtered(Cursor rows, Func<PlanRun, bool>? test) =>
         test is null ? rows : run => rows(run).Where(_ => test(run));
@@ -62,10 +62,9 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
             parts.Remove(next);
             bool startsWithScan = slots.Count == 0 && movable > 1 && ScoreOf(next).Index < IndexAdvice.LeastUsefulScore;
             rows = Join(rows, next, [.. slots], slots.Count == 0 && !hasRightJoin ? order : null);
-            First = slots.Count == 0 ? next.Table.Read : First;
             if (startsWithScan && otherStart is not null)
             {
-                First!.Advice = otherStart;
+                next.Table.Read!.Advice = otherStart;
             }
 
             slots.Add(next.Table.Slot);
@@ -149,8 +148,15 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
         );
         Source rows = source.Plan();
         IsSorted |= source.IsSorted;
-        Join join = new(input, rows, part.Table.Slot, scope.PlanTest(on))
+        FirstScan = earlierSlots.Length == 0 && source.ScansKey ? part.Table.Read : FirstScan;
+        Join join = new(
+            input,
+            rows,
+            part.Table.Slot,
+            scope.PlanTest(on.Where(one => !ReferenceEquals(one, source.Served)))
+        )
         {
+            Lookup = source.Lookup,
             KeepsLeft = part.KeepsLeft,
             KeepsRight = part.KeepsRight ? earlierSlots : null,
         };

@@ -67,7 +67,11 @@ internal sealed class Plan
         Eval[] ProjectTarget(Scope scope)
         {
             int slot = scope.Find(target.Alias).Slot;
-            return [run => run.Keep(slot, run.Slots[slot]), .. scope.Plan(setters?.Select(one => one.Value) ?? [])];
+            return
+            [
+                run => ((TableRow?)run.Slots[slot])?.Owned(),
+                .. scope.Plan(setters?.Select(one => one.Value) ?? []),
+            ];
         }
     }
 

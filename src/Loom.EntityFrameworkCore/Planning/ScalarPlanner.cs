@@ -50,14 +50,14 @@ internal static class ScalarPlanner
     /// <summary>Returns the function that says whether all conditions are true, or null if there are none.</summary>
     public static Func<PlanRun, bool>? PlanTest(this Scope scope, IEnumerable<SqlExpression> conditions)
     {
-        Eval[] tests = scope.Plan(conditions);
-        return tests.Length == 0 ? null : Holds;
+        Func<PlanRun, bool>[] tests = [.. conditions.Select(one => TypedTests.Plan(scope, one, scope.Plan(one)))];
+        return tests.Length > 1 ? Holds : tests.FirstOrDefault();
 
         bool Holds(PlanRun run)
         {
-            foreach (Eval test in tests)
+            foreach (Func<PlanRun, bool> test in tests)
             {
-                if (test(run) is not true)
+                if (!test(run))
                 {
                     return false;
                 }

@@ -123,7 +123,7 @@ internal static class SelectPlanner
             return [];
         }
 
-        if (joins is not { First: { IsTarget: false } first, IsSorted: false } || scope.Select.IsDistinct)
+        if (joins is not { FirstScan: { IsTarget: false } first, IsSorted: false } || scope.Select.IsDistinct)
         {
             return [];
         }

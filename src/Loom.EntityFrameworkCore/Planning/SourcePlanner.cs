@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Execution;
 using Loom.EntityFrameworkCore.Tables;
 using Loom.EntityFrameworkCore.Translation;
@@ -17,6 +18,15 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
 
     /// <summary>Whether the rows come in that order.</summary>
     public bool IsSorted { get; private set; }
+
+    /// <summary>Whether it reads a range of the primary key, or all of it.</summary>
+    public bool ScansKey { get; private set; }
+
+    /// <summary>A condition that all its rows pass, so that it needs no test. Otherwise null.</summary>
+    public SqlExpression? Served { get; private set; }
+
+    /// <inheritdoc cref="Join.Lookup"/>
+    public Eval? Lookup { get; private set; }
 
     private PlanContext Context => scope.Context;
 
@@ -77,6 +87,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
         }
 
         IsSorted = choice.IsSorted;
+        ScansKey = choice is { Index.IsKey: true, IsSingle: false };
         Context.Explain(scope, Describe(choice) + (repeats ? ", for each outer row" : ""));
         Seek seek = SeekOf(choice);
         Context.HasScan |= choice.Score < IndexAdvice.LeastUsefulScore && !choice.IsSorted;
@@ -85,8 +96,49 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
             return seek.Rows;
         }
 
-        Eval[] own = [.. choice.Index.Columns.Take(choice.Equal.Length).Select(table.Read.Use)];
-        return new RepeatedSeek(seek, own, choice.IsSingle, Context.HasScan, Context.NewMemo()).Rows;
+        (KeyEval own, KeyEval outer) = ExactKeys(choice) ?? HashedKeys(seek);
+        RepeatedSeek repeated = new(seek, own, outer, Context.NewMemo())
+        {
+            IsSingle = choice.IsSingle,
+            ExpectsMany = Context.HasScan,
+        };
+        Lookup = choice.IsSingle && Served is not null ? repeated.Find : null;
+        return repeated.Rows;
+    }
+
+    /// <summary>Most joins compare two stored integers or Guids. Those are their own keys, and need neither a box nor a second test.</summary>
+    private (KeyEval Own, KeyEval Outer)? ExactKeys(IndexChoice choice)
+    {
+        TableColumn column = choice.Index.Columns[0];
+        if (
+            choice.Equal is not [{ Kind: BoundKind.Equal, Condition: SqlBinaryExpression test } equal]
+            || table.Read!.IsTarget
+            || !column.IsIdentifier
+            || TypedTests.StoredColumn(scope, equal.Other) is not var (other, otherColumn)
+            || otherColumn.Form != column.Form
+        )
+        {
+            return null;
+        }
+
+        ConvertedValues.RequireComputable(test);
+        Served = test;
+        int slot = table.Slot;
+        TypedEval outer = other.UseTyped(otherColumn);
+
+        // The hash table has the key beside each row, so the row need not keep that column.
+        return (run => BitsOf(((TableRow)run.Slots[slot]!).ScalarOf(column)), run => BitsOf(outer(run)));
+
+        static UInt128? BitsOf(Scalar value) => value.IsNull ? null : (UInt128)value.Integer;
+    }
+
+    private (KeyEval Own, KeyEval Outer) HashedKeys(Seek seek)
+    {
+        Eval[] own = [.. seek.Index.Columns.Take(seek.Equal.Length).Select(table.Read!.Use)];
+        return (
+            run => RowHash.KeyOf(run.Evaluate(own)),
+            run => run.Evaluate(seek.Equal) is var equal && !seek.FindsNothing(equal) ? RowHash.KeyOf(equal) : null
+        );
     }
 
     private bool DependsOnOuterRow(Bound bound) => Context.AliasesIn(bound.Other).Any(alias => alias != table.Alias);

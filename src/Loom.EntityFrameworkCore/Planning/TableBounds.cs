@@ -30,6 +30,9 @@ internal enum BoundKind
 /// <summary>A comparison between something of one table alone, and something that is known before that table is read.</summary>
 internal sealed record Bound(SqlExpression Own, BoundKind Kind, SqlExpression Other)
 {
+    /// <summary>The condition in which it was found.</summary>
+    public SqlExpression? Condition { get; init; }
+
     /// <summary>Returns whether it limits a column so that an index on that column may serve it.</summary>
     public bool Limits(TableColumn column)
     {
@@ -77,7 +80,13 @@ internal sealed class TableBounds
     {
         this.plan = plan;
         this.alias = alias;
-        Bounds = [.. conditions.Where(one => !PlanContext.IsRandom(one)).Select(BoundOf).OfType<Bound>()];
+        Bounds =
+        [
+            .. conditions
+                .Where(one => !PlanContext.IsRandom(one))
+                .Select(one => BoundOf(one) is { } bound ? bound with { Condition = one } : null)
+                .OfType<Bound>(),
+        ];
     }
 
     public List<Bound> Bounds { get; }

@@ -51,6 +51,9 @@ internal sealed class TableColumn
     /// <summary>How keys and indexes encode it (<see cref="KeyForms"/>).</summary>
     public string Form { get; }
 
+    /// <summary>Whether it holds integers or Guids, which are equal only if they are the same.</summary>
+    public bool IsIdentifier => Form is KeyForms.Integer or KeyForms.Guid;
+
     public bool IsNullable => Source.IsNullable;
 
     /// <summary>The base type whose subclasses it tells apart, or null if it is no discriminator.</summary>
@@ -71,7 +74,7 @@ internal sealed class TableColumn
     public Term Member { get; }
 
     /// <summary>The term that computes its value for an index.</summary>
-    public Term Term => new(TermKind.Read, Member) { Form = Form };
+    public Term Term => field ??= new(TermKind.Read, Member) { Form = Form };
 
     /// <summary>Reads its value from its JSON.</summary>
     public object? Read(in Scalar json) => json.IsNull ? null : read(json);

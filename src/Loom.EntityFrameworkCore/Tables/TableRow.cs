@@ -21,7 +21,6 @@ internal sealed class TableRow : IHasWeight
     // The end of the last value that was found, or 0.
     private int behindLast;
     private bool isWalked;
-    private object?[]? decoded;
 
     /// <param name="table">Its table.</param>
     /// <param name="id">Its primary key, as the end of its record's key.</param>
@@ -50,11 +49,9 @@ internal sealed class TableRow : IHasWeight
 
     public bool IsLent { get; }
 
-    public long Bytes =>
-        200 + Id.Length + Json.Length + (8L * table.Columns.Length) + (decoded is null ? 0 : Values.Weigh(decoded));
+    public long Bytes => 200 + Id.Length + Json.Length + (8L * table.Columns.Length);
 
-    public object? this[TableColumn column] =>
-        decoded?[column.Ordinal] ?? (TryFind(column, out Scalar value) ? column.Read(value) : column.Missing);
+    public object? this[TableColumn column] => TryFind(column, out Scalar value) ? column.Read(value) : column.Missing;
 
     /// <summary>Creates a row that has only some columns, for a query that reads no others.</summary>
     public static TableRow OfValues(Table table, TableColumn[] columns, ReadOnlySpan<object?> values)
@@ -85,13 +82,11 @@ internal sealed class TableRow : IHasWeight
     /// <summary>Returns the whole row as an object that stays valid.</summary>
     public TableRow Owned() => IsLent ? new(table, Id.ToArray(), Json.ToArray(), Revision) : this;
 
-    /// <summary>Returns a row that stays valid, and has only some columns and no id.</summary>
-    public TableRow Narrowed(ReadOnlySpan<TableColumn> columns)
-    {
-        byte[] narrow = new byte[SizeOf(columns)];
-        CopyTo(narrow, columns);
-        return new(table, default, narrow, Revision);
-    }
+    /// <summary>Reads a column without creating an object. A text lies in the row, and is valid as long as that.</summary>
+    public Scalar ScalarOf(TableColumn column) =>
+        !TryFind(column, out Scalar value) ? StoredJson.ScalarOf(column.Missing)
+        : value.IsNull ? value
+        : StoredScalars.Read(column.Term, value);
 
     /// <summary>Returns the size of the JSON that <see cref="CopyTo"/> writes.</summary>
     public int SizeOf(ReadOnlySpan<TableColumn> columns)
@@ -132,19 +127,6 @@ internal sealed class TableRow : IHasWeight
 
         target[0] = (byte)'{';
         target[^1] = (byte)'}';
-    }
-
-    /// <summary>Reads some columns now, for a row that a query will meet many times.</summary>
-    public TableRow Decode(ReadOnlySpan<TableColumn> columns)
-    {
-        object?[] values = new object?[table.Columns.Length];
-        foreach (TableColumn column in columns)
-        {
-            values[column.Ordinal] = this[column];
-        }
-
-        decoded = values;
-        return this;
     }
 
     /// <summary>Creates a row. A column that the values lack is null.</summary>
@@ -268,12 +250,12 @@ internal sealed class TableRow : IHasWeight
     /// <remarks>A text escapes its quotes, so a name in quotes can only belong to the row, or to an object inside it.</remarks>
     private int Search(ReadOnlySpan<byte> all, ReadOnlySpan<byte> name)
     {
-        // Mostly the member follows the last one, or the brace that has the place of its comma.
+        // Mostly the member follows the last one. The first has a brace in the place of its comma.
         int at = behindLast;
         if (!all[(at + 1)..].StartsWith(name[1..]))
         {
-            at = all.IndexOf(name);
-            if (at < 0 || all[1..at].Contains((byte)'{'))
+            at = all[1..].StartsWith(name[1..]) ? 0 : all.IndexOf(name);
+            if (at < 0 || all[1..(at + 1)].Contains((byte)'{'))
             {
                 return 0;
             }

@@ -131,7 +131,7 @@ internal sealed class Comparison : IAsyncDisposable
         await (guarded?.CreateSavepointAsync("statement") ?? Task.CompletedTask);
         side.Commands.Texts.Clear();
         Snapshot.RowsBeforeSweep.Value = side.ActsAsIfLarge ? 3 : null;
-        RepeatedSeek.LeastCost.Value = side.ActsAsIfLarge ? 5 : null;
+        RepeatedSeek.CostOfHash.Value = side.ActsAsIfLarge ? 5 : null;
         try
         {
             return await step.Run(side);
