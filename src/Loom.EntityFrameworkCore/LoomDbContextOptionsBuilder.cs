@@ -53,7 +53,14 @@ public sealed class LoomDbContextOptionsBuilder
     /// unique indexes remain case-sensitive.
     /// </summary>
     public LoomDbContextOptionsBuilder UseCaseInsensitiveLike(bool ignoresCase = true) =>
-        With(options => options.WithLikeIgnoringCase(ignoresCase));
+        With(options => options.WithQueries(options.Queries with { LikeIgnoresCase = ignoresCase }));
+
+    /// <summary>
+    /// Makes null sort behind all values, as on PostgreSQL, and so first in a descending order. An index on a nullable column
+    /// then no longer spares a sort by that column.
+    /// </summary>
+    public LoomDbContextOptionsBuilder UseNullsLast(bool sortsNullsLast = true) =>
+        With(options => options.WithQueries(options.Queries with { SortsNullsLast = sortsNullsLast }));
 
     /// <summary>Compares nulls as SQL does, and not as C# does.</summary>
     public LoomDbContextOptionsBuilder UseRelationalNulls(bool useRelationalNulls = true) =>

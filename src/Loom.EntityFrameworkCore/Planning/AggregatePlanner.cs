@@ -21,7 +21,8 @@ internal static class AggregatePlanner
         }
 
         Scope owner = OwnerOf(scope, argument);
-        SqlExpression[][] orderings = [.. all.Skip(2).Chunk(2)];
+        OrderingExpression[] orderings = scope.Context.KeysOf(
+            all.Skip(2).Chunk(2).Select(pair => new OrderingExpression(pair[0], pair[1] is SqlConstantExpression { Value: true })));
         Eval? value =
             argument is SqlFragmentExpression
                 ? null
@@ -31,8 +32,8 @@ internal static class AggregatePlanner
             new(kind, value, argument is DistinctExpression, slot)
             {
                 Separator = kind == AggregateKind.Join ? owner.Plan(all[1]) : null,
-                Keys = owner.Plan(orderings.Select(pair => pair[0])),
-                Ascends = Array.ConvertAll(orderings, pair => pair[1] is SqlConstantExpression { Value: true }),
+                Keys = owner.Plan(orderings.Select(one => one.Expression)),
+                Ascends = Array.ConvertAll(orderings, one => one.IsAscending),
             }
         );
         return run => run.Slots[slot];

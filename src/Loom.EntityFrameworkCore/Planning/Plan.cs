@@ -3,6 +3,7 @@ using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Execution;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
+using Loom.EntityFrameworkCore.Translation;
 using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
 
 namespace Loom.EntityFrameworkCore.Planning;
@@ -36,7 +37,7 @@ internal sealed class Plan
                 ((SelectExpression)statement).Tags
             ),
         };
-        PlanContext context = new() { TargetAlias = target?.Alias };
+        PlanContext context = new() { TargetAlias = target?.Alias, SortsNullsLast = tags.Contains(QueryOptions.NullsLastTag) };
         query = SelectPlanner.Plan(context, select, outer: null, project: target is null ? null : ProjectTarget);
         slots = [.. context.Slots];
         memos = context.Memos;

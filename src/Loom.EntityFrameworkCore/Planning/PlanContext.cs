@@ -23,6 +23,9 @@ internal sealed class PlanContext
     /// <summary>The alias of the table that an update or a delete changes, or null in a query.</summary>
     public string? TargetAlias { get; init; }
 
+    /// <summary>Whether null sorts behind all values, as on PostgreSQL.</summary>
+    public bool SortsNullsLast { get; init; }
+
     /// <summary>For each read of a table, whether it is that of one row by its primary key.</summary>
     public List<bool> ReadsOneRow { get; } = [];
 
@@ -45,6 +48,18 @@ internal sealed class PlanContext
         parameters.TryAdd(parameter.Name, parameter, out int position);
         return position;
     }
+
+    /// <summary>Returns the keys that give an order. Each of them sorts null first, as an index does.</summary>
+    public OrderingExpression[] KeysOf(IEnumerable<OrderingExpression> orderings) =>
+        [
+            .. orderings
+                .Where(one => one.Expression is not (SqlConstantExpression or SqlParameterExpression))
+                .SelectMany(IEnumerable<OrderingExpression> (one) =>
+                    SortsNullsLast && one.Expression is not ColumnExpression { IsNullable: false }
+                        ? [new(TableBounds.IsNull(one.Expression), one.IsAscending), one]
+                        : [one]
+                ),
+        ];
 
     /// <summary>Adds a line to the plan's text.</summary>
     public void Explain(Scope scope, string line) =>

@@ -258,9 +258,10 @@ internal static class ScalarPlanner
     private static Eval OfRowNumber(Scope scope, RowNumberExpression number)
     {
         int slot = scope.NewSlot();
-        Eval[] keys = scope.Plan(number.Orderings.Select(one => one.Expression));
+        OrderingExpression[] orderings = scope.Context.KeysOf(number.Orderings);
+        Eval[] keys = scope.Plan(orderings.Select(one => one.Expression));
         scope.Numberings.Add(
-            new(scope.Plan(number.Partitions), keys, [.. number.Orderings.Select(one => one.IsAscending)], slot)
+            new(scope.Plan(number.Partitions), keys, [.. orderings.Select(one => one.IsAscending)], slot)
         );
         return run => run.Slots[slot];
     }
@@ -271,6 +272,12 @@ internal static class ScalarPlanner
         if (function.Name == "COALESCE")
         {
             return arguments.Aggregate((first, second) => run => first(run) ?? second(run));
+        }
+
+        if (function is { Name: Functions.CastBack, Arguments: [{ TypeMapping.Converter: { } cast }] })
+        {
+            Type stored = Values.StoredTypeOf(function.Arguments[0].TypeMapping!);
+            return run => arguments[0](run) is { } value ? cast.ConvertFromProvider(Values.Cast(value, stored)) : null;
         }
 
         FunctionBody body =

@@ -22,10 +22,7 @@ internal static class SelectPlanner
     )
     {
         Scope scope = new(plan, outer, select);
-        OrderingExpression[] orderings =
-        [
-            .. select.Orderings.Where(one => one.Expression is not (SqlConstantExpression or SqlParameterExpression)),
-        ];
+        OrderingExpression[] orderings = plan.KeysOf(select.Orderings);
         Func<PlanRun, int>? limit = CountOf(scope, select.Limit);
         Func<PlanRun, int>? offset = CountOf(scope, select.Offset);
         scope.Wanted = limit is null ? null : run => (long)limit(run) + (offset?.Invoke(run) ?? 0);

@@ -125,7 +125,7 @@ internal sealed class TableBounds
     public static SqlExpression Binary(ExpressionType op, SqlExpression left, SqlExpression right) =>
         new SqlBinaryExpression(op, left, right, typeof(bool), typeMapping: null);
 
-    private static SqlUnaryExpression IsNull(SqlExpression value) =>
+    public static SqlUnaryExpression IsNull(SqlExpression value) =>
         new(ExpressionType.Equal, value, typeof(bool), typeMapping: null);
 
     private static bool TestsNull(SqlExpression test, SqlExpression value) =>

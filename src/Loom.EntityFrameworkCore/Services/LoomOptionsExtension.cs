@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Loom.EntityFrameworkCore.Services;
 
 /// <summary>What <c>UseLoom</c> has set. All databases share EF Core's services, and with them its cache of plans.</summary>
-internal sealed class LoomOptionsExtension : RelationalOptionsExtension, IQueryOptions
+internal sealed class LoomOptionsExtension : RelationalOptionsExtension, IHasQueryOptions
 {
     private ParameterTranslationMode? chosenMode;
 
@@ -20,7 +20,7 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension, IQueryO
         Database = other.Database;
         MaxQueryBytes = other.MaxQueryBytes;
         Freshness = other.Freshness;
-        LikeIgnoresCase = other.LikeIgnoresCase;
+        Queries = other.Queries;
         chosenMode = other.chosenMode;
     }
 
@@ -30,7 +30,7 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension, IQueryO
 
     public QueryFreshness Freshness { get; private set; }
 
-    public bool LikeIgnoresCase { get; private set; }
+    public QueryOptions Queries { get; private set; }
 
     /// <summary>With a parameter for each element, EF Core would build and keep a plan for each length of a list.</summary>
     public override ParameterTranslationMode ParameterizedCollectionMode =>
@@ -49,7 +49,7 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension, IQueryO
 
     public LoomOptionsExtension WithFreshness(QueryFreshness freshness) => new(this) { Freshness = freshness };
 
-    public LoomOptionsExtension WithLikeIgnoringCase(bool ignoresCase) => new(this) { LikeIgnoresCase = ignoresCase };
+    public LoomOptionsExtension WithQueries(QueryOptions queries) => new(this) { Queries = queries };
 
     public override RelationalOptionsExtension WithUseParameterizedCollectionMode(
         ParameterTranslationMode parameterizedCollectionMode
@@ -63,12 +63,12 @@ internal sealed class LoomOptionsExtension : RelationalOptionsExtension, IQueryO
     {
         /// <summary>A context whose queries mean something else needs a cache of its own.</summary>
         public override int GetServiceProviderHashCode() =>
-            HashCode.Combine(base.GetServiceProviderHashCode(), extension.LikeIgnoresCase);
+            HashCode.Combine(base.GetServiceProviderHashCode(), extension.Queries);
 
         public override bool ShouldUseSameServiceProvider(DbContextOptionsExtensionInfo other) =>
             base.ShouldUseSameServiceProvider(other)
-            && other.Extension is LoomOptionsExtension { LikeIgnoresCase: var ignoresCase }
-            && ignoresCase == extension.LikeIgnoresCase;
+            && other.Extension is LoomOptionsExtension { Queries: var queries }
+            && queries == extension.Queries;
 
         public override void PopulateDebugInfo(IDictionary<string, string> debugInfo) => debugInfo["Loom"] = "1";
     }

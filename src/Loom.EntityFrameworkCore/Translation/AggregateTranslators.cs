@@ -19,6 +19,12 @@ internal sealed class AggregateTranslators(RelationalAggregateMethodCallTranslat
         IDiagnosticsLogger<DbLoggerCategory.Query> logger
     )
     {
+        // EF Core would count the distinct values of *, if it cannot translate the selector.
+        if (source is { IsDistinct: true, Selector: not SqlExpression })
+        {
+            return null;
+        }
+
         if (
             method.DeclaringType != typeof(string)
             || method.Name is not (nameof(string.Join) or nameof(string.Concat))

@@ -6,6 +6,7 @@ using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Query;
 using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
 using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 
 namespace Loom.EntityFrameworkCore.Translation;
 
@@ -93,10 +94,20 @@ internal sealed class CallTranslator(ISqlExpressionFactory sql, IRelationalTypeM
     private static FunctionBody SkippingNulls(FunctionBody body, object? ofNull) =>
         (all, run) => Array.IndexOf(all, null) >= 0 ? ofNull : body(all, run);
 
-    private SqlExpression Prepare(SqlExpression argument) =>
-        sql.ApplyDefaultTypeMapping(
-            argument is SqlConstantExpression { Value: char[] letters } ? sql.Constant(new string(letters)) : argument
-        );
+    private SqlExpression Prepare(SqlExpression argument)
+    {
+        if (argument is SqlConstantExpression { Value: char[] letters })
+        {
+            return sql.ApplyDefaultTypeMapping(sql.Constant(new string(letters)));
+        }
+
+        // A cast loses nothing, as when a ulong is stored as a long. Any other converter may work in one direction only.
+        return argument.TypeMapping?.Converter?.GetType() is { IsGenericType: true } converter
+            && converter.GetGenericTypeDefinition() == typeof(CastingConverter<,>)
+            && types.FindMapping(argument.Type) is { Converter: null } plain
+            ? sql.Function(Functions.CastBack, [argument], nullable: true, [true], argument.Type, plain)
+            : sql.ApplyDefaultTypeMapping(argument);
+    }
 }
 
 /// <summary>Tries EF Core's own translations of a method first, and then Loom's.</summary>

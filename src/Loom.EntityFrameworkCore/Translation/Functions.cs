@@ -26,6 +26,9 @@ internal static class Functions
     /// <summary>Takes a hash set of tuples, and the items of one tuple.</summary>
     public const string InTuples = "IN_TUPLES";
 
+    /// <summary>Takes a number that is stored as one of another type, and casts it back.</summary>
+    public const string CastBack = "CAST_BACK";
+
     public const string Greatest = "GREATEST";
     public const string Least = "LEAST";
     public const string ByteLength = "LENGTH";

@@ -43,6 +43,16 @@ internal sealed class ListParameters(
         RelationalQueryCompilationContext context
     ) : RelationalQueryTranslationPostprocessor(dependencies, relational, context)
     {
+        public override Expression Process(Expression query)
+        {
+            if (QueryOptions.Of(QueryCompilationContext).SortsNullsLast)
+            {
+                QueryCompilationContext.AddTag(QueryOptions.NullsLastTag);
+            }
+
+            return base.Process(query);
+        }
+
         protected override Expression ProcessTypeMappings(Expression expression) =>
             new ListParameters(Dependencies, RelationalDependencies, RelationalQueryCompilationContext).Process(
                 expression

@@ -102,7 +102,7 @@ internal sealed class ScalarTranslator(
         if (
             methodCallExpression.Method is { Name: nameof(DbFunctionsExtensions.Like) } like
             && like.DeclaringType == typeof(DbFunctionsExtensions)
-            && compilation.ContextOptions.Extensions.Any(one => one is IQueryOptions { LikeIgnoresCase: true })
+            && QueryOptions.Of(compilation).LikeIgnoresCase
         )
         {
             return base.VisitMethodCall(

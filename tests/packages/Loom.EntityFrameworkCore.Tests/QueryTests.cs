@@ -72,6 +72,42 @@ public sealed class QueryTests : ShopTests
             );
     }
 
+    [Test]
+    public async Task Nulls_sort_last_in_a_context_that_asks_for_it()
+    {
+        await SaveAsync(new Customer { Name = "a", Orders = [new() { Number = 2 }, new(), new() { Number = 1 }] });
+        ShopDb db = Open(loom => loom.UseNullsLast());
+        IQueryable<int?> numbers = db.Orders.Select(one => one.Number);
+
+        Assert.That(await numbers.Order().ToListAsync(), Is.EqualTo(new int?[] { 1, 2, null }));
+        Assert.That(await numbers.OrderDescending().Take(2).ToListAsync(), Is.EqualTo(new int?[] { null, 2 }));
+        Assert.That(await numbers.Order().LastAsync(), Is.Null);
+        Assert.That(
+            await db.Customers.AsSplitQuery().Select(one => one.Orders.OrderBy(x => x.Number).Select(x => x.Number).Take(2).ToList()).SingleAsync(),
+            Is.EqualTo(new int?[] { 1, 2 })
+        );
+        Assert.That(await Open().Orders.Select(one => one.Number).Order().FirstAsync(), Is.Null);
+        await db.Orders.OrderBy(one => one.Number).Take(1).ExecuteDeleteAsync();
+        Assert.That(await numbers.ToListAsync(), Is.EquivalentTo(new int?[] { 2, null }));
+    }
+
+    [Test]
+    public async Task A_method_of_a_number_that_is_stored_by_a_cast_gets_the_number_of_the_model()
+    {
+        DbContext db = OpenModel(model =>
+        {
+            model.Entity<Product>().Property<ulong?>("Snowflake").HasConversion<long>();
+            model.Entity<Product>().Property(one => one.Stock).HasConversion(stock => stock + 1, stock => stock - 1);
+        });
+        db.Add(new Product()).Property("Snowflake").CurrentValue = ulong.MaxValue;
+        db.Add(new Product());
+        await db.SaveChangesAsync();
+        IQueryable<IGrouping<int, Product>> all = db.Set<Product>().GroupBy(one => 1);
+
+        Assert.That(await all.Select(g => g.Max(one => EF.Property<ulong?>(one, "Snowflake").ToString())).SingleAsync(), Is.EqualTo($"{ulong.MaxValue}"));
+        Assert.That(await all.Select(g => g.Select(one => Math.Abs(one.Stock)).Distinct().Count()).SingleAsync(), Is.EqualTo(1));
+    }
+
     [TestCase("null")]
     [TestCase("""{ "a": [1, 2.50, "é"], /* why */ }""")]
     public async Task A_JSON_document_comes_back_as_it_was_written(string text)
