@@ -88,7 +88,13 @@ internal sealed partial class LoomCommand : DbCommand
         try
         {
             batches = new(
-                await Owner.Session.OpenAsync(query.Tables, query.Freshness, cancellationToken).ConfigureAwait(false),
+                await Owner
+                    .Session.OpenAsync(
+                        query.KeysIn(Owner.Session.Database, arguments),
+                        query.Freshness,
+                        cancellationToken
+                    )
+                    .ConfigureAwait(false),
                 view => query.Rows(view, arguments),
                 Owner.LimitsOf(CommandTimeout, cancellationToken)
             );

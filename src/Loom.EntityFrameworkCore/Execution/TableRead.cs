@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
 
 namespace Loom.EntityFrameworkCore.Execution;
@@ -23,6 +24,15 @@ internal sealed class TableRead(Table table, int slot, bool isTarget)
 
     /// <summary>What would let the statement read fewer rows here, or null.</summary>
     public ReadAdvice? Advice { get; set; }
+
+    /// <summary>Computes the primary key from the arguments, if the statement reads only that row here. Otherwise null.</summary>
+    public Func<object?[], object?>[]? OnlyKey { get; set; }
+
+    /// <summary>Returns the keys in the store on which the statement depends here.</summary>
+    public KeyRange KeysIn(LoomDatabase database, object?[] arguments) =>
+        OnlyKey?.Select(part => part(arguments)).ToArray() is { } key && !key.Contains(null)
+            ? KeyRange.Single(database.KeyOf(table.Key, table.Key.Encode(key)))
+            : database.QueryOf(table.Key, PositionRange.All).Range;
 
     /// <summary>Returns the function that reads a column of the present row.</summary>
     public Eval Use(TableColumn column)

@@ -22,7 +22,10 @@ internal static class AggregatePlanner
 
         Scope owner = OwnerOf(scope, argument);
         OrderingExpression[] orderings = scope.Context.KeysOf(
-            all.Skip(2).Chunk(2).Select(pair => new OrderingExpression(pair[0], pair[1] is SqlConstantExpression { Value: true })));
+            all.Skip(2)
+                .Chunk(2)
+                .Select(pair => new OrderingExpression(pair[0], pair[1] is SqlConstantExpression { Value: true }))
+        );
         Eval? value =
             argument is SqlFragmentExpression
                 ? null

@@ -16,6 +16,7 @@ internal sealed class Plan
 
     private readonly Query query;
     private readonly TableRead?[] slots;
+    private readonly TableRead[] tables;
     private readonly int memos;
 
     /// <param name="statement">EF Core's finished tree.</param>
@@ -37,7 +38,11 @@ internal sealed class Plan
                 ((SelectExpression)statement).Tags
             ),
         };
-        PlanContext context = new() { TargetAlias = target?.Alias, SortsNullsLast = tags.Contains(QueryOptions.NullsLastTag) };
+        PlanContext context = new()
+        {
+            TargetAlias = target?.Alias,
+            SortsNullsLast = tags.Contains(QueryOptions.NullsLastTag),
+        };
         query = SelectPlanner.Plan(context, select, outer: null, project: target is null ? null : ProjectTarget);
         slots = [.. context.Slots];
         memos = context.Memos;
@@ -63,7 +68,7 @@ internal sealed class Plan
         MayRepeatTarget = select.Tables.Count > 1;
         RunsInSteps = tags.Contains(InStepsTag);
         Freshness = QueryFreshness.OfTags(tags);
-        Tables = [.. slots.OfType<TableRead>().Select(one => one.Table).Distinct()];
+        tables = [.. slots.OfType<TableRead>()];
 
         Eval[] ProjectTarget(Scope scope)
         {
@@ -109,11 +114,12 @@ internal sealed class Plan
     /// <summary>The freshness that the query asks for, or null for that of its context.</summary>
     public QueryFreshness? Freshness { get; }
 
-    /// <summary>The tables that it reads.</summary>
-    public Table[] Tables { get; }
-
     /// <summary>Whether its last run was too long for a thread of the pool, so that the next starts on another at once.</summary>
     public bool WasLong { get; set; }
+
+    /// <summary>Returns the keys in the store on which the result depends.</summary>
+    public KeyRange[] KeysIn(LoomDatabase database, object?[] arguments) =>
+        Array.ConvertAll(tables, one => one.KeysIn(database, arguments));
 
     /// <summary>Runs the plan. For an update or a delete, a row is the target's <see cref="TableRow"/> and then the values of the setters.</summary>
     public IEnumerable<object?[]> Rows(
@@ -138,8 +144,7 @@ internal sealed class Plan
     /// <summary>Names the table of which a run has read the most rows in vain, and prefers one for which there is advice.</summary>
     private void Report(PlanRun run)
     {
-        TableRead? worst = slots
-            .OfType<TableRead>()
+        TableRead? worst = tables
             .Where(one => SlowQuery.IsSlow(run.RowsRead[one.Slot], run.RowsUsed))
             .MaxBy(one => (one.Advice is not null, run.RowsRead[one.Slot]));
         if (worst is not null)

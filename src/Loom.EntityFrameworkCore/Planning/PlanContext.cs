@@ -54,10 +54,11 @@ internal sealed class PlanContext
         [
             .. orderings
                 .Where(one => one.Expression is not (SqlConstantExpression or SqlParameterExpression))
-                .SelectMany(IEnumerable<OrderingExpression> (one) =>
-                    SortsNullsLast && one.Expression is not ColumnExpression { IsNullable: false }
-                        ? [new(TableBounds.IsNull(one.Expression), one.IsAscending), one]
-                        : [one]
+                .SelectMany(
+                    IEnumerable<OrderingExpression> (one) =>
+                        SortsNullsLast && one.Expression is not ColumnExpression { IsNullable: false }
+                            ? [new(TableBounds.IsNull(one.Expression), one.IsAscending), one]
+                            : [one]
                 ),
         ];
 

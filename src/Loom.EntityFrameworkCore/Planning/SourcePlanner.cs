@@ -72,6 +72,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
 
         Context.ReadsOneRow.Add(choice is { IsSingle: true, Index.IsKey: true });
         table.Read!.Advice = IndexAdvice.For(choice, conditions, scope.Select.Limit is null ? null : orderedBy);
+        table.Read.OnlyKey = choice is { IsSingle: true, Index.IsKey: true } ? KeyFromArguments(choice) : null;
         bool isJoined = conditions.Equalities.Any(DependsOnOuterRow);
         bool usesOuterRow = choice.Equal.Concat(choice.Next).Any(DependsOnOuterRow);
         if (
@@ -139,6 +140,14 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
             run => RowHash.KeyOf(run.Evaluate(own)),
             run => run.Evaluate(seek.Equal) is var equal && !seek.FindsNothing(equal) ? RowHash.KeyOf(equal) : null
         );
+    }
+
+    private Func<object?[], object?>[]? KeyFromArguments(IndexChoice choice)
+    {
+        SqlParameterExpression[] parts = [.. choice.Equal.Select(one => one.Other).OfType<SqlParameterExpression>()];
+        return parts.Length < choice.Equal.Length
+            ? null
+            : [.. parts.Select(Context.PositionOf).Select(Func<object?[], object?> (position) => all => all[position])];
     }
 
     private bool DependsOnOuterRow(Bound bound) => Context.AliasesIn(bound.Other).Any(alias => alias != table.Alias);

@@ -66,9 +66,6 @@ internal sealed class LoomDatabase
 
     public MapKeys MapOf(Table table) => new($"{Name}/{table.Name}");
 
-    /// <summary>Returns the keys of a table's rows.</summary>
-    public KeyRange RecordsOf(Table table) => QueryOf(table.Key, PositionRange.All).Range;
-
     /// <summary>Returns the key of a row's record, or the position of an entry as the store names it.</summary>
     public byte[] KeyOf(TableIndex index, ReadOnlySpan<byte> position) => [.. prefix, .. index.Prefix, .. position];
 

@@ -1,5 +1,4 @@
 using Loom.EntityFrameworkCore.Storage;
-using Loom.EntityFrameworkCore.Tables;
 
 namespace Loom.EntityFrameworkCore.Transactions;
 
@@ -14,12 +13,12 @@ internal sealed class ContextReads(QueryFreshness configured)
 
     /// <summary>Returns the revision that a query reads.</summary>
     /// <param name="database">The database.</param>
-    /// <param name="tables">The tables of the query. With a read lease, it waits only for pending writes to those.</param>
+    /// <param name="keys">What the query reads, or nothing for all keys. With a read lease, it waits only for pending writes to those.</param>
     /// <param name="asked">The freshness that the query asks for, or null.</param>
     /// <param name="ct">Ends the wait.</param>
     public async ValueTask<Revision> WaitAsync(
         LoomDatabase database,
-        Table[] tables,
+        KeyRange[] keys,
         QueryFreshness? asked,
         CancellationToken ct
     )
@@ -31,9 +30,9 @@ internal sealed class ContextReads(QueryFreshness configured)
             consistency =
                 passedBarrier == database ? ReadConsistency.Local : consistency with { Scope = [database.Keys] };
         }
-        else if (consistency.IsLinearizable && tables.Length > 0)
+        else if (consistency.IsLinearizable && keys.Length > 0)
         {
-            consistency = consistency with { Scope = Array.ConvertAll(tables, database.RecordsOf) };
+            consistency = consistency with { Scope = keys };
         }
 
         Revision revision = await database.Store.RevisionAsync(consistency, ct).ConfigureAwait(false);

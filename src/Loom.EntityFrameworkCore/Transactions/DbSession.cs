@@ -2,7 +2,6 @@ using System.Data;
 using Loom.Core.Transactions;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
-using Loom.EntityFrameworkCore.Tables;
 using Loom.EntityFrameworkCore.Writes;
 
 namespace Loom.EntityFrameworkCore.Transactions;
@@ -27,7 +26,7 @@ internal sealed class DbSession(LoomDatabase database)
     /// <summary>Returns the tables as the next query sees them. In a transaction, its isolation level decides that.</summary>
     /// <inheritdoc cref="ContextReads.WaitAsync" path="/param"/>
     public async ValueTask<Func<QueryMeter, RowView>> OpenAsync(
-        Table[] tables,
+        KeyRange[] keys,
         QueryFreshness? asked,
         CancellationToken ct
     )
@@ -38,7 +37,7 @@ internal sealed class DbSession(LoomDatabase database)
             return await open.OpenAsync(ct).ConfigureAwait(false);
         }
 
-        Revision revision = await Reads.WaitAsync(database, tables, asked, ct).ConfigureAwait(false);
+        Revision revision = await Reads.WaitAsync(database, keys, asked, ct).ConfigureAwait(false);
         return meter => new(new(database, revision, meter), Changes.None);
     }
 

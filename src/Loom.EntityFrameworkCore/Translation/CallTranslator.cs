@@ -102,7 +102,8 @@ internal sealed class CallTranslator(ISqlExpressionFactory sql, IRelationalTypeM
         }
 
         // A cast loses nothing, as when a ulong is stored as a long. Any other converter may work in one direction only.
-        return argument.TypeMapping?.Converter?.GetType() is { IsGenericType: true } converter
+        return
+            argument.TypeMapping?.Converter?.GetType() is { IsGenericType: true } converter
             && converter.GetGenericTypeDefinition() == typeof(CastingConverter<,>)
             && types.FindMapping(argument.Type) is { Converter: null } plain
             ? sql.Function(Functions.CastBack, [argument], nullable: true, [true], argument.Type, plain)

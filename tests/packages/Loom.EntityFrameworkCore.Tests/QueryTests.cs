@@ -83,7 +83,10 @@ public sealed class QueryTests : ShopTests
         Assert.That(await numbers.OrderDescending().Take(2).ToListAsync(), Is.EqualTo(new int?[] { null, 2 }));
         Assert.That(await numbers.Order().LastAsync(), Is.Null);
         Assert.That(
-            await db.Customers.AsSplitQuery().Select(one => one.Orders.OrderBy(x => x.Number).Select(x => x.Number).Take(2).ToList()).SingleAsync(),
+            await db
+                .Customers.AsSplitQuery()
+                .Select(one => one.Orders.OrderBy(x => x.Number).Select(x => x.Number).Take(2).ToList())
+                .SingleAsync(),
             Is.EqualTo(new int?[] { 1, 2 })
         );
         Assert.That(await Open().Orders.Select(one => one.Number).Order().FirstAsync(), Is.Null);
@@ -104,8 +107,14 @@ public sealed class QueryTests : ShopTests
         await db.SaveChangesAsync();
         IQueryable<IGrouping<int, Product>> all = db.Set<Product>().GroupBy(one => 1);
 
-        Assert.That(await all.Select(g => g.Max(one => EF.Property<ulong?>(one, "Snowflake").ToString())).SingleAsync(), Is.EqualTo($"{ulong.MaxValue}"));
-        Assert.That(await all.Select(g => g.Select(one => Math.Abs(one.Stock)).Distinct().Count()).SingleAsync(), Is.EqualTo(1));
+        Assert.That(
+            await all.Select(g => g.Max(one => EF.Property<ulong?>(one, "Snowflake").ToString())).SingleAsync(),
+            Is.EqualTo($"{ulong.MaxValue}")
+        );
+        Assert.That(
+            await all.Select(g => g.Select(one => Math.Abs(one.Stock)).Distinct().Count()).SingleAsync(),
+            Is.EqualTo(1)
+        );
     }
 
     [TestCase("null")]
