@@ -1,6 +1,8 @@
+using System.Linq.Expressions;
 using Loom;
 using Loom.EntityFrameworkCore.Saving;
 using Loom.EntityFrameworkCore.Schema;
+using Loom.EntityFrameworkCore.Tables;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata.Builders;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -58,25 +60,69 @@ public static class LoomDbContextExtensions
 
     /// <summary>
     /// Declares that the entity has given up some columns, and has not renamed them. Loom asks for this when a table loses one
-    /// column and gains another. The stored values stay, so that a rollback still finds them.
+    /// column and gains another. It also ends their foreign keys. The stored values stay, so that a rollback still finds them.
     /// </summary>
     public static EntityTypeBuilder HasRemovedColumns(this EntityTypeBuilder entity, params string[] columns)
     {
         ArgumentNullException.ThrowIfNull(entity);
         return entity.HasAnnotation(
-            TableChange.RemovedColumns,
-            Append(entity.Metadata[TableChange.RemovedColumns], columns)
+            Table.RemovedColumnsAnnotation,
+            Append(entity.Metadata[Table.RemovedColumnsAnnotation], columns)
         );
     }
 
     /// <summary>
     /// Declares that the model has given up some tables, and has not renamed them. Loom asks for this when a context loses one
-    /// table and gains another. The stored rows stay, so that a rollback still finds them.
+    /// table and gains another. It also ends their foreign keys. The stored rows stay, so that a rollback still finds them.
     /// </summary>
     public static ModelBuilder HasRemovedTables(this ModelBuilder model, params string[] tables)
     {
         ArgumentNullException.ThrowIfNull(model);
         return model.HasAnnotation(LostTables.RemovedTables, Append(model.Model[LostTables.RemovedTables], tables));
+    }
+
+    /// <summary>
+    /// Declares that some stored tables are no former tables of this model. Loom asks for this when a new table looks like one
+    /// in another schema or of another context. A context that has a schema for each tenant passes <c>"*"</c>.
+    /// </summary>
+    /// <param name="model">The model.</param>
+    /// <param name="tables">The names, each after its schema if it has one. An asterisk stands for any text.</param>
+    public static ModelBuilder HasUnrelatedTables(this ModelBuilder model, params string[] tables)
+    {
+        ArgumentNullException.ThrowIfNull(model);
+        return model.HasAnnotation(LostTables.UnrelatedTables, Append(model.Model[LostTables.UnrelatedTables], tables));
+    }
+
+    /// <summary>
+    /// Gives a property a value in each row that has none: in rows that are older than its column, in rows that an older release
+    /// inserts, and in place of null if the property is required. It never replaces a value that this model has written.
+    /// </summary>
+    /// <remarks>Loom fills the stored rows in steps, before the model's first query. Another database ignores the call.</remarks>
+    /// <param name="entity">The entity.</param>
+    /// <param name="property">The property, as in <c>e => e.Slug</c>.</param>
+    /// <param name="value">Computes its value. It can be any expression that <c>ExecuteUpdate</c> accepts.</param>
+    public static EntityTypeBuilder<TEntity> HasBackfill<TEntity, TProperty>(
+        this EntityTypeBuilder<TEntity> entity,
+        Expression<Func<TEntity, TProperty>> property,
+        Expression<Func<TEntity, TProperty>> value
+    )
+        where TEntity : class
+    {
+        ArgumentNullException.ThrowIfNull(entity);
+        ArgumentNullException.ThrowIfNull(property);
+        ArgumentNullException.ThrowIfNull(value);
+        PropertyBuilder<TProperty> target =
+            property.Body is not MemberExpression && DeclaredBackfill.PropertiesIn(property) is [var name]
+                ? entity.Property<TProperty>(name)
+                : entity.Property(property);
+        string? sharedName = entity.Metadata.HasSharedClrType ? entity.Metadata.Name : null;
+        DeclaredBackfill.Add(target.Metadata, value, (db, ct) =>
+            (sharedName is null ? db.Set<TEntity>() : db.Set<TEntity>(sharedName))
+                .IgnoreQueryFilters()
+                .TagWith("Loom only translates this backfill now, and runs it for the rows that lack a value")
+                .ExecuteUpdateInStepsAsync(set => set.SetProperty(property, value), ct)
+        );
+        return entity;
     }
 
     private static string Append(object? earlier, string[] names) =>

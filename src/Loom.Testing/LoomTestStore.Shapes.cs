@@ -23,7 +23,7 @@ public sealed partial class LoomTestStore
     /// <exception cref="IOException">The file does not exist, or cannot be read.</exception>
     /// <exception cref="FormatException">The file has no shapes, or something else.</exception>
     /// <exception cref="InvalidOperationException">The file has none of these maps, so nothing was checked.</exception>
-    public static async Task<ShapeReport> CheckShapesAsync(
+    public static Task<ShapeReport> CheckShapesAsync(
         string path,
         IEnumerable<ILoomMap> maps,
         ShapeCheckOptions? options = null,
@@ -31,12 +31,7 @@ public sealed partial class LoomTestStore
     )
     {
         ArgumentNullException.ThrowIfNull(maps);
-        string text = await File.ReadAllTextAsync(path, cancellationToken).ConfigureAwait(false);
-        Dictionary<string, SavedMap> production = ShapeFile.Read(text)
-            ?? throw new FormatException(
-                $"{path} holds no shapes of maps. Nothing was checked. Write it with: loom map shapes -o json"
-            );
-        return new ReleaseCheck(path, production, options ?? new()).Run([.. maps]);
+        return CheckReleaseAsync(path, maps, model: null, options, cancellationToken);
     }
 
     /// <summary>
@@ -44,7 +39,8 @@ public sealed partial class LoomTestStore
     /// test cannot forget one. It throws if production would refuse one, and lists all refusals at once.
     /// </summary>
     /// <param name="path">A file with the output of <c>loom map shapes -o json</c>. It holds no records.</param>
-    /// <param name="services">The services of a host, which need not have started.</param>
+    /// <param name="services">The services of a host, which need not have started. To check the model of a context of EF Core
+    /// instead, pass its <c>GetInfrastructure()</c>.</param>
     /// <param name="options">What the check cannot see, such as that a service only reads a map. It may be null.</param>
     /// <param name="cancellationToken">Stops the reading of the file.</param>
     /// <inheritdoc cref="CheckShapesAsync(string, IEnumerable{ILoomMap}, ShapeCheckOptions, CancellationToken)" path="/returns|/exception"/>
@@ -57,6 +53,25 @@ public sealed partial class LoomTestStore
     {
         ArgumentNullException.ThrowIfNull(services);
         IEnumerable<ILoomMap> maps = services.GetKeyedServices<ILoomMap>(StoreServices.KeyOf(options?.StoreName));
-        return CheckShapesAsync(path, maps, options, cancellationToken);
+        return CheckReleaseAsync(path, maps, services.GetService<ITableModel>(), options, cancellationToken);
+    }
+
+    private static async Task<ShapeReport> CheckReleaseAsync(
+        string path,
+        IEnumerable<ILoomMap> maps,
+        ITableModel? model,
+        ShapeCheckOptions? options,
+        CancellationToken ct
+    )
+    {
+        string text = await File.ReadAllTextAsync(path, ct).ConfigureAwait(false);
+        Dictionary<string, SavedMap> production = ShapeFile.Read(text)
+            ?? throw new FormatException(
+                $"{path} holds no shapes of maps. Nothing was checked. Write it with: loom map shapes -o json"
+            );
+        TableForecast tables = model is null
+            ? new([], [], [])
+            : await model.CompareAsync(production, ct).ConfigureAwait(false);
+        return new ReleaseCheck(path, production, options ?? new()).Run([.. maps], tables);
     }
 }

@@ -23,6 +23,12 @@ public sealed class ShapeReport
     /// </summary>
     public IReadOnlyList<string> UncheckedMaps { get; internal init; } = [];
 
+    /// <summary>
+    /// The rules that a model of EF Core adds to stored columns, such as <c>db/Customers: Email is required</c>. The file has
+    /// no rows, so only the first server can tell whether those keep them. If not, it does not start.
+    /// </summary>
+    public IReadOnlyList<string> NewRules { get; internal init; } = [];
+
     /// <summary>Returns a line for each entry of the lists, for the output of a test.</summary>
     public override string ToString() =>
         string.Join(
@@ -30,6 +36,7 @@ public sealed class ShapeReport
             [
                 .. NewIndexes.Select(index => $"The index {index} is new, and would be built."),
                 .. ChangedIndexes.Select(index => $"The index {index} has changed, and would be built again."),
+                .. NewRules.Select(rule => $"The rows would be checked against the new rule {rule}."),
                 .. NewMaps.Select(map => $"The map {map} is new, and would start empty."),
                 .. UncheckedMaps.Select(map => $"The map {map} was not checked, because the test has no class for it."),
             ]

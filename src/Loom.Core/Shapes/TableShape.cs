@@ -25,6 +25,15 @@ internal sealed record TableShape(string[] Key)
     /// <summary>The names of the context classes that have used it. One that lacks it may have renamed it.</summary>
     public string[]? Contexts { get; init; }
 
+    /// <summary>
+    /// The rules and subclasses that came after an earlier model had used the table. A writer whose model lacks such a rule
+    /// must keep it too (rule X11).
+    /// </summary>
+    public string[]? Added { get; init; }
+
+    /// <summary>The columns that some model computes for the rows which lack them.</summary>
+    public BackfillShape[]? Backfills { get; init; }
+
     /// <summary>Returns the columns for which <see cref="Checked"/> has the rule that they must not be null.</summary>
     public IEnumerable<string> RequiredColumns() =>
         from rule in Checked ?? []
@@ -37,4 +46,14 @@ internal sealed record TableShape(string[] Key)
 /// <param name="Columns">The columns in the table that has the foreign key.</param>
 /// <param name="Parent">The name of the table that it refers to. Its map is in the same database.</param>
 /// <param name="ParentColumns">The columns of that table: its primary key, or an alternate key.</param>
-internal sealed record ReferenceShape(string Name, string[] Columns, string Parent, string[] ParentColumns);
+internal sealed record ReferenceShape(string Name, string[] Columns, string Parent, string[] ParentColumns)
+{
+    /// <summary>What the delete of a parent does: <c>Cascade</c>, <c>SetNull</c> or <c>SetDefault</c>. Null rejects it.</summary>
+    public string? OnDelete { get; init; }
+}
+
+/// <summary>A column with a backfill.</summary>
+/// <param name="Column">Its name.</param>
+/// <param name="Sources">The columns of the same row from which it is computed.</param>
+/// <param name="IsRequired">Whether a null counts as no value.</param>
+internal sealed record BackfillShape(string Column, string[] Sources, bool IsRequired);

@@ -1,10 +1,10 @@
 using System.Globalization;
-using Loom.Core.Runtime;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Planning;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
 using Loom.EntityFrameworkCore.Transactions;
+using Loom.EntityFrameworkCore.Writes;
 
 namespace Loom.EntityFrameworkCore.Ado;
 
@@ -15,20 +15,29 @@ namespace Loom.EntityFrameworkCore.Ado;
 /// </remarks>
 internal sealed class SteppedWrite(DbSession session, Plan plan, object?[] arguments, CommandLimits limits)
 {
-    private const int MaxStepRows = ReadLog.MaxSingleRows;
-
-    private readonly BulkPace pace = new(((ILoomStore)session.Database.Store).AskPaceAsync);
-    private int stepRows = MaxStepRows;
+    private readonly WriteSteps steps = new(session, limits);
     private int changed;
 
     /// <returns>The number of rows that were changed.</returns>
     public async Task<int> RunAsync()
     {
+        BulkWrite write = new(plan.Target!, plan.Setters ?? [], On);
+        if (BulkWrite.Catcher is { } catcher)
+        {
+            catcher.Value = write;
+            return 0;
+        }
+
         if (session.Transaction is not null)
         {
             throw new InvalidOperationException(
                 "A write in steps commits each step, so it cannot be a part of a transaction. Nothing was applied. Call it outside of the transaction, or call ExecuteUpdate or ExecuteDelete."
             );
+        }
+
+        if (UpdateName.Current is { } name)
+        {
+            return await new NamedWrite(session, write, name, limits).RunAsync().ConfigureAwait(false);
         }
 
         try
@@ -39,7 +48,10 @@ internal sealed class SteppedWrite(DbSession session, Plan plan, object?[] argum
                 for (int next = 0; next < batch.Count; )
                 {
                     next += await StepAsync([
-                            .. batch.Skip(next).Take(stepRows).Select(row => new ReadOnlyMemory<byte>((byte[])row[0]!)),
+                            .. batch
+                                .Skip(next)
+                                .Take(steps.MaxRows)
+                                .Select(row => new ReadOnlyMemory<byte>((byte[])row[0]!)),
                         ])
                         .ConfigureAwait(false);
                 }
@@ -71,24 +83,12 @@ internal sealed class SteppedWrite(DbSession session, Plan plan, object?[] argum
     /// <summary>Commits some rows, or makes the steps smaller. It returns the number of ids that are done.</summary>
     private async Task<int> StepAsync(ReadOnlyMemory<byte>[] ids)
     {
-        await pace.WaitAsync(limits.Token).ConfigureAwait(false);
-        try
-        {
-            changed += await session
-                .WriteAsync(new BulkStatement(plan, arguments, ids), added: null, limits)
-                .ConfigureAwait(false);
-            return ids.Length;
-        }
-        catch (Exception error)
-            when (ids.Length > 1
-                && (error as LoomDbException ?? DbErrors.Translate(error))
-                    is { SqlState: LoomSqlStates.ProgramLimitExceeded or LoomSqlStates.OutOfMemory }
-            )
-        {
-            stepRows = Math.Max(1, ids.Length / 4);
-            return 0;
-        }
+        int? count = await steps.TryCommitAsync(ids.Length, On(ids)).ConfigureAwait(false);
+        changed += count ?? 0;
+        return count is null ? 0 : ids.Length;
     }
+
+    private BulkStatement On(IReadOnlyList<ReadOnlyMemory<byte>> ids) => new(plan, arguments, ids);
 
     /// <summary>Some steps are applied, so the error must not look as if a retry were harmless.</summary>
     private LoomDbException Stopped(LoomDbException cause) =>

@@ -135,7 +135,7 @@ internal static class DbErrors
             ),
             LoomErrorCode.UniqueViolation => new(
                 LoomSqlStates.UniqueViolation,
-                "A row has the same value as another in a unique index that this model lacks. Nothing was applied. If no release needs that index any more, find it with `loom map indexes`, and remove it with `loom map drop-index`.",
+                "A row has the same value as another in a unique index that this model lacks. Nothing was applied. Loom drops that index a minute after the last server that has it has stopped. If several context classes share the table, find the index with `loom map indexes`, and remove it with `loom map drop-index`.",
                 refusal
             ),
             LoomErrorCode.IndexNotBuilt => new(

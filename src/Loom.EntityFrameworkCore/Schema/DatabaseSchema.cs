@@ -7,6 +7,7 @@ using Loom.Core.Runtime;
 using Loom.Core.Transactions;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
+using Loom.EntityFrameworkCore.Writes;
 using Loom.Store.Access;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
@@ -22,14 +23,22 @@ internal sealed class DatabaseSchema(LoomDatabase database)
 
     private static readonly TimeSpan MaxStartWait = TimeSpan.FromMinutes(5);
 
-    private readonly ConditionalWeakTable<IModel, object> defined = [];
+    private readonly ConditionalWeakTable<IModel, ModelUpkeep> defined = [];
     private readonly SemaphoreSlim turn = new(1);
+
+    private HeldRules Claims => field ??= new(database, defined.Clear);
 
     private LoomStore Store => database.Store;
 
     public static DatabaseSchema Of(LoomDatabase database) => All.GetValue(database, static one => new(one));
 
-    public bool IsDefined(IModel model) => defined.TryGetValue(model, out _);
+    /// <summary>Returns whether a call of a context must wait for <see cref="DefineAsync"/> first.</summary>
+    /// <remarks>Upkeep could wait for the locks of the context's own transaction. The translation of a backfill needs no table.</remarks>
+    public bool HasWorkFor(DbContext context) =>
+        (
+            !defined.TryGetValue(context.Model, out ModelUpkeep? upkeep)
+            || (upkeep.IsDue && IsOutsideTransaction(context))
+        ) && BulkWrite.Catcher is null;
 
     /// <summary>Opens the store if its host has not started yet, and waits until the replica has all acknowledged writes.</summary>
     public async Task ReachClusterAsync(CancellationToken ct)
@@ -67,6 +76,12 @@ internal sealed class DatabaseSchema(LoomDatabase database)
     public async Task<bool> DefineAsync(DbContext context, DefineMode mode, CommandLimits limits)
     {
         TransactionReads.Enter(null);
+        if (mode == DefineMode.IfUnknown && UpkeepOf(context.Model) is { } known)
+        {
+            await known.RunAsync(limits).ConfigureAwait(false);
+            return false;
+        }
+
         await ReachClusterAsync(limits.Token).ConfigureAwait(false);
         if (!await turn.WaitAsync(limits.Timeout, limits.Token).ConfigureAwait(false))
         {
@@ -78,14 +93,25 @@ internal sealed class DatabaseSchema(LoomDatabase database)
 
         try
         {
-            if (mode == DefineMode.IfUnknown && IsDefined(context.Model))
+            if (mode == DefineMode.IfUnknown && UpkeepOf(context.Model) is not null)
             {
                 return false;
             }
 
-            bool hasCreated = await new ModelDefinition(database, context, limits).ApplyAsync().ConfigureAwait(false);
-            defined.AddOrUpdate(context.Model, this);
+            (bool hasCreated, ModelUpkeep upkeep) = await new ModelDefinition(database, context, limits)
+                .ApplyAsync(Claims, fills: IsOutsideTransaction(context))
+                .ConfigureAwait(false);
+            defined.AddOrUpdate(context.Model, upkeep);
             return hasCreated;
+        }
+        catch (LoomException unknown) when (unknown.Outcome == WriteOutcome.Unknown)
+        {
+            // Each change of a definition may be repeated, and the caller's own write has not been sent.
+            throw new LoomDbException(
+                LoomSqlStates.CannotConnectNow,
+                "The cluster has not defined the tables in time. Try again.",
+                unknown
+            );
         }
         finally
         {
@@ -97,6 +123,7 @@ internal sealed class DatabaseSchema(LoomDatabase database)
     public async Task DeleteAsync(CancellationToken ct)
     {
         defined.Clear();
+        await Claims.ReleaseAsync(rules: null).ConfigureAwait(false);
         RangeResult shapes = await Store
             .RangeAsync(StoredShape.Query(database.Keys), ReadConsistency.Linearizable, ct)
             .ConfigureAwait(false);
@@ -106,6 +133,11 @@ internal sealed class DatabaseSchema(LoomDatabase database)
             .ConfigureAwait(false);
         await Store.DeleteAsync(KeyRange.Prefix(IdBlocks.KeyOf(database.Name + "/")), ct).ConfigureAwait(false);
     }
+
+    private static bool IsOutsideTransaction(DbContext context) => context.Database.CurrentTransaction is null;
+
+    private ModelUpkeep? UpkeepOf(IModel model) =>
+        defined.TryGetValue(model, out ModelUpkeep? upkeep) && !upkeep.IsOutdated ? upkeep : null;
 
     private static bool IsTable(KeyValue shape) => Core.Shapes.MapShape.Read(shape.Value.Span)?.Table is not null;
 
@@ -149,7 +181,7 @@ internal sealed class DatabaseSchema(LoomDatabase database)
 
 internal enum DefineMode
 {
-    /// <summary>Does nothing if this process has defined the model before.</summary>
+    /// <summary>Does only the upkeep if this process has defined the model before.</summary>
     IfUnknown,
 
     /// <summary>Checks the store again, and creates what is missing.</summary>

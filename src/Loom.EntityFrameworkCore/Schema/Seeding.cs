@@ -26,6 +26,7 @@ internal sealed class Seeding(Table[] tables, List<SeedRow> seeds) : Statement
     /// <returns>The number of tables that it creates.</returns>
     public override int Run(Workspace workspace)
     {
+        workspace.KeepsOtherRules = false;
         marks = [];
         conditions = [];
         LoomDatabase database = workspace.Stored.Database;

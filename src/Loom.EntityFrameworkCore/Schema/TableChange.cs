@@ -1,32 +1,60 @@
 using Loom.Core.Shapes;
 using Loom.EntityFrameworkCore.Tables;
+using Loom.EntityFrameworkCore.Writes;
 
 namespace Loom.EntityFrameworkCore.Schema;
 
 /// <summary>Compares a table of a model with its stored shape, and finds each way in which it would misread or lose rows.</summary>
-internal sealed class TableChange(Table table, MapShape own, MapShape stored)
+internal sealed class TableChange(Table table, string context, MapShape stored)
 {
-    /// <summary>The annotation of an entity type with the names of the columns that it has given up.</summary>
-    public const string RemovedColumns = "Loom:RemovedColumns";
-
+    private readonly MapShape own = TableShapes.Describe(table, context);
     private readonly ValueShape rows = stored.Versions[TableShapes.Version];
     private readonly Dictionary<string, MemberShape> known = MembersOf(stored).ToDictionary(one => one.Name);
 
-    /// <summary>The columns whose value in rows from before the column would change.</summary>
-    public IEnumerable<TableColumn> ChangedDefaults =>
+    public Table Table => table;
+
+    /// <summary>The rules of the model against which the stored rows have not been checked.</summary>
+    public IEnumerable<RowRule> NewRules =>
+        RowRule
+            .AllOf(table)
+            .Concat(LostSubclasses)
+            .ExceptBy(stored.Table!.Checked ?? [], rule => rule.Name)
+            .Concat(ChangedDefaults.Select(RowRule.IsStored));
+
+    /// <summary>The rules that no row is of a class which the model has removed.</summary>
+    /// <remarks>
+    /// A model that only lacks a later class may be a rollback, which must start. Its reads of such a row fail in EF Core.
+    /// </remarks>
+    public IEnumerable<RowRule> LostSubclasses =>
+        from path in stored.Table!.Paths ?? []
+        where path.Value == TableShapes.Subclass && !own.Table!.Paths!.ContainsKey(path.Key)
+        let column = table.Find(ColumnOf(path.Key))
+        where column?.HierarchyOfDiscriminator?.GetIsDiscriminatorMappingComplete() == true
+        where
+            table.RemovedColumns.Contains(path.Key)
+            || (
+                stored.Table!.Contexts is [var only]
+                && only == context
+                && (IsNewer || stored.Table.Added?.Contains(path.Key) != true)
+            )
+        select RowRule.HasNoSubclass(column, path.Key);
+
+    /// <summary>Whether the model has a column or a path that no earlier one had.</summary>
+    private bool IsNewer =>
+        Added is not null || own.Table!.Paths!.Keys.Any(path => stored.Table!.Paths?.ContainsKey(path) != true);
+
+    /// <summary>The columns whose value in rows from before the column would change. A backfill gives those rows their own.</summary>
+    private IEnumerable<TableColumn> ChangedDefaults =>
         from member in MembersOf(own)
         where
             known.GetValueOrDefault(member.Name) is { MayBeMissing: true } before
             && DefaultValues.Differ(before, member)
+            && table[member.Name].Backfill is null
+            && !TableShapes.KeptBackfills(table, stored.Table!).Any(one => one.Column == member.Name)
         select table[member.Name];
 
     /// <summary>The first column that the stored table lacks, or null.</summary>
     public TableColumn? Added => Array.Find(table.Columns, column => !known.ContainsKey(column.Name));
-
-    private IEnumerable<string> Removed =>
-        table.Source.EntityTypeMappings.SelectMany(one =>
-            one.TypeBase.FindAnnotation(RemovedColumns)?.Value is string names ? names.Split('\n') : []
-        );
 
     /// <summary>Returns the reasons why the model must not use the table, each with what to do.</summary>
     /// <param name="newTables">The tables of the model that are not stored yet.</param>
@@ -42,7 +70,7 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
         {
             return
             [
-                $"The rows of {table} are stored under the key ({string.Join(", ", stored.Table.Key)}), of the types ({keyForm}). Keep that key, with HasColumnName if you have renamed it, or give the entity another table with ToTable, and copy the rows.",
+                $"The rows of {table} are stored under the key ({string.Join(", ", stored.Table.Key)}), of the types ({keyForm}). Keep that key, with HasColumnName for another name and HasConversion for another type. Or give the entity another table with ToTable, keep {table} under a second entity with the old key, and copy the rows from that.",
             ];
         }
 
@@ -61,21 +89,31 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
     private static bool Continues(Table next, Table first) =>
         next.Parents.Any(key => key.Parent == first && key.Columns.SequenceEqual(next.Key.Columns));
 
-    private static MemberShape[] MembersOf(MapShape shape) => shape.Versions[TableShapes.Version].Types[0].Members!;
+    public static MemberShape[] MembersOf(MapShape shape) => shape.Versions[TableShapes.Version].Types[0].Members!;
 
     private static bool Reads(string form, string[] storedForms) =>
-        storedForms.Contains(form) || Array.TrueForAll(storedForms, one => ShapeForms.Holds(form, one));
+        storedForms.Contains(form) || Array.TrueForAll(storedForms, one => Holds(form, one));
+
+    /// <summary>An older release fails at a fraction in a former integer, and never reads another number than its type can hold.</summary>
+    private static bool Holds(string wide, string narrow) =>
+        ShapeForms.Holds(wide, narrow)
+        || (wide == nameof(Decimal) && ShapeForms.IsInteger(narrow))
+        || (
+            wide == nameof(Double)
+            && (narrow is nameof(Single) or nameof(UInt32) || ShapeForms.Holds(nameof(Int32), narrow))
+        );
 
     private static string ColumnOf(string path) => path.Split('.', '[', '=')[0];
 
     private IEnumerable<string> OfNames(Table[] extensions)
     {
-        foreach (string lost in known.Keys.Except(TableShapes.NamesOf(table.Columns)).Except(Removed))
+        foreach (string lost in known.Keys.Except(TableShapes.NamesOf(table.Columns)).Except(table.RemovedColumns))
         {
-            string declare = $"If {lost} is no longer needed, say so with HasRemovedColumns(\"{lost}\") on the entity.";
+            string declare =
+                $"If {lost} is no longer needed, or an earlier release has removed it, say so with HasRemovedColumns(\"{lost}\") on the entity.";
             if (Added is { } added)
             {
-                yield return $"{table} loses the column {lost} and gains {added.Name}. If that is a rename, keep the stored name with HasColumnName(\"{lost}\"). {declare}";
+                yield return $"{table} loses the column {lost} and gains {added.Name}. If that is a rename, keep the stored name with HasColumnName(\"{lost}\"). If its values move to another column, keep it as a shadow property, and fill that column with HasBackfill. {declare}";
             }
             else if (extensions is [var next, ..])
             {
@@ -93,9 +131,12 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
     {
         foreach (TableColumn column in table.Columns.Where(one => !known.ContainsKey(one.Name) && !one.IsNullable))
         {
-            if (column.Default.Kind is DefaultKind.Time or DefaultKind.NewGuid or DefaultKind.Counter)
+            if (
+                column is
+                { Backfill: null, Default.Kind: DefaultKind.Time or DefaultKind.NewGuid or DefaultKind.Counter }
+            )
             {
-                yield return $"The new column {column} has a generated value, which the stored rows lack. Make it nullable, and fill it with ExecuteUpdateInStepsAsync.";
+                yield return $"The new column {column} has a generated value, which the stored rows lack. Give them one with {RowRule.BackfillOf(column)}, or make it nullable.";
             }
             else if (hasRows && column is { HierarchyOfDiscriminator: not null, Default.Constant: null })
             {
@@ -114,7 +155,7 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
             );
             if (!Reads(form, forms) || (column.IsJson && !forms.Contains(form)))
             {
-                yield return $"The column {column} is stored as {forms[^1]}, and the model has {form}. Add a column with another name, and fill it with ExecuteUpdateInStepsAsync. If the stored type can hold each value, you can keep it with HasConversion instead.";
+                yield return $"The column {column} is stored as {forms[^1]}, and the model has {form}. Keep that column under another property, as in Property<{rows.Types[known[column.Name].Type!.Value].Forms[^1]}>(\"Old{column.Name}\").HasColumnName(\"{column.Name}\"). Then give this property a new column with HasColumnName, and fill that with {RowRule.BackfillOf(column)}. If the stored type can hold each value, you can keep it with HasConversion instead.";
             }
         }
     }
@@ -124,7 +165,7 @@ internal sealed class TableChange(Table table, MapShape own, MapShape stored)
         Dictionary<string, string> before = stored.Table!.Paths ?? [];
         Dictionary<string, string> now = own.Table!.Paths!;
         ILookup<string, string> added = now.Keys.Except(before.Keys).ToLookup(ColumnOf);
-        foreach ((string path, string form) in before.ExceptBy(Removed, one => one.Key))
+        foreach ((string path, string form) in before.ExceptBy(table.RemovedColumns, one => one.Key))
         {
             if (now.TryGetValue(path, out string? next) && !Reads(next, [form]))
             {

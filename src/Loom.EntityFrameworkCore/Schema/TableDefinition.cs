@@ -4,6 +4,7 @@ using Loom.Core.Shapes;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
+using Loom.EntityFrameworkCore.Writes;
 
 namespace Loom.EntityFrameworkCore.Schema;
 
@@ -27,19 +28,74 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
 
     /// <summary>Whether the map has the shape and all indexes that the model needs.</summary>
     public bool IsDefined =>
-        TableShapes.Merge(own, stored) is null
+        Merged([]) is null
+        && Unverified.Length == 0
         && !Missing.Any()
-        && Unique.All(one => one is { IsBuilt: true, Duplicates: 0 });
+        && Awaited.All(one => one is { IsBuilt: true, Duplicates: 0 });
 
-    public bool GainsColumns => stored?.Table is not null && Change!.Added is not null;
+    /// <summary>The rules that this process must claim for as long as it uses the model.</summary>
+    public IEnumerable<(string Table, string Rule)> Claims
+    {
+        get
+        {
+            IEnumerable<string> uniques =
+                from index in table.Indexes
+                let rule = RowRule.NameOfUnique(index.Id)
+                where index is { IsUnique: true, IsKey: false }
+                where stored?.Table!.Added?.Contains(rule) == true || (Exists && Missing.Contains(index))
+                select rule;
+            return (Merge?.AddedRules ?? []).Concat(uniques).Select(rule => (table.Name, rule));
+        }
+    }
 
-    private TableChange? Change => stored is null ? null : new(table, own, stored);
+    /// <summary>This table, and those whose deletes its stored foreign keys concern.</summary>
+    public IEnumerable<string> WithParents =>
+        [
+            table.Name,
+            .. table.Parents.Select(one => one.Parent.Name),
+            .. stored?.Table?.References?.Select(one => one.Parent) ?? [],
+        ];
+
+    /// <summary>The stored indexes that the model has given up, and that would reject its writes or have a successor.</summary>
+    /// <remarks>Another context class that uses the table may need any of them.</remarks>
+    public IEnumerable<(Table Table, string Id)> Retired =>
+        from index in indexes
+        where stored?.Table?.Contexts is [_] && !table.Indexes.Any(one => one.Id == index.Id)
+        where
+            index.Definition.IsUnique
+            || table.Indexes.Any(one => one.Definition?.Name == index.Name)
+            || (
+                index.Name.EndsWith(Table.Unfilled, StringComparison.Ordinal)
+                && stored!.Table!.Backfills?.Any(one => one.Column + Table.Unfilled == index.Name) != true
+            )
+        select (table, index.Id);
+
+    /// <summary>Why the map cannot be a table, or null.</summary>
+    public string? Refusal =>
+        stored is { Table: null } || (stored is null && hasRows && !Exists)
+            ? NoTable($"{database.Name}/{table.Name}")
+            : null;
+
+    private TableChange? Change => stored?.Table is null ? null : new(table, context, stored);
+
+    private ShapeMerge? Merge => stored?.Table is null ? null : new(table, own, context, stored);
+
+    /// <summary>The added rules of the model that rows from before all writers knew them may break.</summary>
+    private string[] Unverified => [.. Merge?.AddedRules.Except(stored!.Table!.Checked ?? []) ?? []];
 
     private IEnumerable<TableIndex> Missing =>
         table.Indexes.Where(index => !index.IsKey && !indexes.Any(one => one.Id == index.Id));
 
-    private IEnumerable<StoredIndex> Unique =>
-        indexes.Where(one => one.Definition.IsUnique && table.Indexes.Any(index => index.Id == one.Id));
+    /// <summary>The stored indexes without which the model cannot write or fill its rows. Queries scan instead of waiting.</summary>
+    private IEnumerable<StoredIndex> Awaited =>
+        indexes.Where(one =>
+            table.Indexes.Any(index =>
+                index.Id == one.Id && (index.IsUnique || table.UnfilledRows.ContainsValue(index))
+            )
+        );
+
+    public static string NoTable(string map) =>
+        $"The map {map} belongs to a LoomMap, and is no table. Give the database another name in UseLoom, or the table another with ToTable.";
 
     public static LoomDbException Mismatch(IEnumerable<string> reasons) =>
         new(
@@ -74,36 +130,26 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
         Exists = read[3].KeyValues.Count > 0;
     }
 
-    /// <summary>Returns the reasons why the model must not use the map, as far as its shape tells.</summary>
-    /// <param name="newTables">The tables of the model that are not stored yet.</param>
-    /// <param name="grown">Those, and the tables that gain a column.</param>
-    public IEnumerable<string> Refusals(Table[] newTables, Table[] grown) =>
-        stored is { Table: null } || (stored is null && hasRows && !Exists)
-            ?
-            [
-                $"The map {database.Name}/{table.Name} belongs to a LoomMap, and is no table. Give the database another name in UseLoom, or the table another with ToTable.",
-            ]
-            : Change?.Refusals(newTables, grown, hasRows) ?? [];
-
     /// <summary>Reads all rows if the model has a new rule, and returns a reason for each rule that some of them break.</summary>
     /// <param name="rows">The revision to read, and the rows that the model will add.</param>
-    public async Task<List<string>> FindBrokenRulesAsync(RowView rows)
-    {
-        RowRule[] rules =
-        [
-            .. RowRule.AllOf(table).ExceptBy(stored?.Table!.Checked ?? [], rule => rule.Name),
-            .. Change?.ChangedDefaults.Select(RowRule.IsStored) ?? [],
-        ];
-        if (rules.Length == 0 || !hasRows)
-        {
-            return [];
-        }
+    public Task<string[]> FindBrokenRulesAsync(RowView rows) =>
+        hasRows
+            ? new RowCheck(
+                table,
+                [.. Change?.NewRules ?? RowRule.AllOf(table)],
+                [.. Missing.Where(one => one.IsUnique)]
+            ).RunAsync(rows, limits)
+            : Task.FromResult<string[]>([]);
 
-        // The time of this scan is bounded by the table, and a server cannot start without it.
-        using QueryMeter meter = new(limits with { Timeout = CommandLimits.TimeoutOf(0) });
-        return await MeteredWork
-            .RunAsync(meter, () => FindBroken(rules, rows with { Stored = new(database, rows.Stored.Revision, meter) }))
+    /// <summary>Checks the added rules again once all writers know them, because one may have broken them until then.</summary>
+    public async Task<string[]> VerifyAsync(RowView rows)
+    {
+        string[] names = Unverified;
+        string[] broken = await new RowCheck(table, [.. RowRule.AllOf(table).IntersectBy(names, rule => rule.Name)], [])
+            .RunAsync(rows, limits)
             .ConfigureAwait(false);
+        await (broken.Length == 0 ? MergeShapeAsync(names) : Task.CompletedTask).ConfigureAwait(false);
+        return broken;
     }
 
     /// <summary>Defines the missing indexes, and waits for the unique ones. It returns why the rows do not fit those.</summary>
@@ -120,25 +166,24 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
                     .ConfigureAwait(false);
             }
 
-            await AwaitUniqueIndexesAsync().ConfigureAwait(false);
+            await AwaitIndexesAsync().ConfigureAwait(false);
         }
 
         return
         [
-            .. from broken in Unique
+            .. from broken in Awaited
             where broken.Duplicates > 0
-            select $"{broken.Duplicates} rows of {table} repeat the value of another in the new unique index {broken.Name}. Change or delete them with the present release, and then deploy this one.",
+            select RowCheck.Duplicates(broken.Duplicates, table, table.Indexes.First(one => one.Id == broken.Id)),
         ];
     }
 
-    /// <summary>Drops the new unique indexes of a rejected model, which would reject writes of the present release.</summary>
+    /// <summary>Drops the new indexes of a rejected model. The unique ones would reject writes of the present release.</summary>
     public async Task WithdrawAsync()
     {
         IndexOperation[] drops =
         [
-            .. from index in Unique
-            where index.Duplicates > 0 || added.Contains(index.Id)
-            select IndexOperation.Of(IndexAction.Drop, map, index.Id),
+            .. from id in added.Union(Awaited.Where(one => one.Duplicates > 0).Select(one => one.Id))
+            select IndexOperation.Of(IndexAction.Drop, map, id),
         ];
         if (drops.Length > 0)
         {
@@ -147,12 +192,13 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
     }
 
     /// <summary>Adds the model to the stored shape.</summary>
-    public async Task MergeShapeAsync()
+    /// <param name="verified">The added rules that all rows have been found to keep.</param>
+    public async Task MergeShapeAsync(string[] verified)
     {
-        for (int races = 0; TableShapes.Merge(own, stored) is { } next; races++)
+        for (int races = 0; Merged(verified) is { } next; races++)
         {
-            // The change does nothing if another model came first, and then this one is compared with that.
-            if (races > 0 && Refusals([], []).ToArray() is [_, ..] reasons)
+            // Another model may have come first since the checks, and then this one is compared with that.
+            if ((Refusal is { } refusal ? [refusal] : Change?.Refusals([], [], hasRows).ToArray()) is [_, ..] reasons)
             {
                 throw Mismatch(reasons);
             }
@@ -164,58 +210,30 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
         }
     }
 
-    private List<string> FindBroken(RowRule[] rules, RowView view)
-    {
-        long[] counts = new long[rules.Length];
-        foreach (TableRow row in view.Scan(table.Key, PositionRange.All))
-        {
-            for (int i = 0; i < rules.Length; i++)
-            {
-                counts[i] += rules[i].Holds(row, view) ? 0 : 1;
-            }
-        }
+    private MapShape? Merged(string[] verified) =>
+        Merge is { } merge
+            ? merge.Result(
+                table.Indexes.Where(one => Exists && one.IsUnique && added.Contains(one.Id)).Select(one => one.Id),
+                verified
+            )
+            : own.MergeInto(null);
 
-        return
-        [
-            .. rules
-                .Index()
-                .Where(one => counts[one.Index] > 0)
-                .Select(one =>
-                    $"{counts[one.Index]} rows of {table} break the new rule that {one.Item.Name}. {one.Item.Advice}, and then deploy this one."
-                ),
-        ];
-    }
-
-    /// <summary>Each change may be repeated, so an unknown outcome is only a reason to try again.</summary>
     private async Task ChangeAsync(Transaction change)
     {
-        try
-        {
-            await database.Store.TransactAsync(change, null, limits.Token).ConfigureAwait(false);
-        }
-        catch (LoomException unknown) when (unknown.Outcome == WriteOutcome.Unknown)
-        {
-            throw new LoomDbException(
-                LoomSqlStates.CannotConnectNow,
-                $"The cluster has not defined the table {table} in time. No row was changed. Try again.",
-                unknown
-            );
-        }
-
+        await database.Store.TransactAsync(change, null, limits.Token).ConfigureAwait(false);
         await ReadAsync().ConfigureAwait(false);
     }
 
-    /// <summary>No write can take a value in a unique index until that is built. Queries do not wait for an index, but scan.</summary>
-    private async Task AwaitUniqueIndexesAsync()
+    private async Task AwaitIndexesAsync()
     {
         long startedAt = Stopwatch.GetTimestamp();
-        while (Unique.FirstOrDefault(one => !one.IsBuilt) is { } unbuilt)
+        while (Awaited.FirstOrDefault(one => !one.IsBuilt) is { } unbuilt)
         {
             if (unbuilt.Problem is not null || Stopwatch.GetElapsedTime(startedAt) > limits.Timeout)
             {
                 throw new LoomDbException(
                     LoomSqlStates.LockNotAvailable,
-                    $"The unique index {unbuilt.Name} is not built yet. No row was changed. Try again; `loom map indexes {database.Name}/{table.Name}` shows its state. {unbuilt.Problem}".TrimEnd()
+                    $"The index {unbuilt.Name} is not built yet. No row was changed. Try again; `loom map indexes {database.Name}/{table.Name}` shows its state. {unbuilt.Problem}".TrimEnd()
                 );
             }
 

@@ -2,17 +2,18 @@ using System.Text;
 using Loom.Core.Shapes;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Tables;
+using Loom.EntityFrameworkCore.Writes;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Loom.EntityFrameworkCore.Schema;
 
-/// <summary>Describes a table as the shape of a map, and adds that to the stored shape (rule X8).</summary>
-/// <remarks>The stored shape is the union of all models that have used the table. So a rollback finds its columns.</remarks>
+/// <summary>Describes a table as the shape of a map (rule X8).</summary>
 internal static class TableShapes
 {
-    public const int Version = 1;
+    public const int Version = ShapeTables.Version;
 
     /// <summary>The form of a path such as <c>Discriminator=Cat</c>, which names a class of a hierarchy.</summary>
     public const string Subclass = "class";
@@ -53,7 +54,12 @@ internal static class TableShapes
                         NamesOf(one.Columns),
                         one.Parent.Name,
                         NamesOf(one.ParentIndex.Columns)
-                    )),
+                    )
+                    {
+                        OnDelete = one.OnDelete is ReferentialAction.NoAction or ReferentialAction.Restrict
+                            ? null
+                            : one.OnDelete.ToString(),
+                    }),
                 ],
                 Checked = [.. RowRule.AllOf(table).Select(rule => rule.Name)],
                 Paths = table
@@ -62,38 +68,22 @@ internal static class TableShapes
                     .DistinctBy(path => path.Key)
                     .ToDictionary(),
                 Contexts = [context],
+                Backfills =
+                    table.UnfilledRows.Count == 0
+                        ? null
+                        : [.. table.UnfilledRows.Keys.Select(one => BackfillOf(one, table))],
             },
         };
     }
 
-    /// <summary>Returns the shape that the table has once this model has used it too, or null if that is the stored one.</summary>
-    public static MapShape? Merge(MapShape own, MapShape? stored)
-    {
-        TableShape? before = stored?.Table;
-
-        // A model in which a column is optional may store nulls, so a later one that requires it must check the rows again.
-        IEnumerable<string> relaxed = own.Versions[Version]
-            .Types[0]
-            .Members!.Select(column => column.Name + TableShape.IsRequired)
-            .Except(own.Table!.Checked!);
-        TableShape united = own.Table! with
-        {
-            References =
-            [
-                .. (before?.References ?? []).UnionBy(own.Table.References!, one =>
-                    (string.Join('\0', one.Columns), one.Parent)
-                ),
-            ],
-            Checked = [.. (before?.Checked ?? []).Union(own.Table.Checked!).Except(relaxed)],
-            Paths = (before?.Paths ?? []).UnionBy(own.Table.Paths!, path => path.Key).ToDictionary(),
-            Contexts = [.. (before?.Contexts ?? []).Union(own.Table.Contexts!)],
-        };
-        bool hasNews =
-            !united.Checked.SequenceEqual(before?.Checked ?? [])
-            || united.Paths.Count != before?.Paths?.Count
-            || united.Contexts.Length != before.Contexts?.Length;
-        return (own.MergeInto(stored) ?? (hasNews ? stored : null)) is { } next ? next with { Table = united } : null;
-    }
+    /// <summary>Returns the stored backfills that a model lacks, and has not ended by having their column without them.</summary>
+    /// <remarks>A model in which a required column is optional may be the release from before its backfill.</remarks>
+    public static IEnumerable<BackfillShape> KeptBackfills(Table table, TableShape stored) =>
+        (stored.Backfills ?? []).Where(one =>
+            table.Find(one.Column) is { } column
+                ? column is { Backfill: null, IsNullable: true } && one.IsRequired
+                : !table.RemovedColumns.Contains(one.Column)
+        );
 
     public static string[] NamesOf(TableColumn[] columns) => Array.ConvertAll(columns, column => column.Name);
 
@@ -101,6 +91,32 @@ internal static class TableShapes
         column.IsJson
             ? ShapeForms.Any
             : ShapeForms.OfValue(column.Type) + (column.IsNullable && column.Type.IsValueType ? "?" : "");
+
+    /// <summary>A complex or owned property stands for all of its columns.</summary>
+    private static BackfillShape BackfillOf(TableColumn column, Table table)
+    {
+        IEnumerable<string> sources =
+            from source in table.Columns
+            where
+                source != column
+                && column.Backfill!.Any(name =>
+                    source.Source.PropertyMappings.Count == 0
+                        ? source.Name == name
+                        : source.Source.PropertyMappings.Any(one => RootOf(one.Property) == name)
+                )
+            select source.Name;
+        return new(column.Name, [.. sources], IsRequired: !column.IsNullable);
+
+        static string? RootOf(IPropertyBase property) =>
+            property.DeclaringType switch
+            {
+                IComplexType complex => RootOf(complex.ComplexProperty),
+                IEntityType owned when owned.FindOwnership()?.PrincipalToDependent is { } navigation => RootOf(
+                    navigation
+                ),
+                _ => property.Name,
+            };
+    }
 
     private static IEnumerable<KeyValuePair<string, string>> StrategyOf(Table table) =>
         from entity in table.Source.EntityTypeMappings.Select(one => one.TypeBase).OfType<IEntityType>()

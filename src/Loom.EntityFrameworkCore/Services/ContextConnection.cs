@@ -115,6 +115,6 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
         loom.CommitTimeout = CommandTimeout;
         loom.Session.Redefine = Redefine;
         loom.Session.Reads = Reads;
-        return !Schema.IsDefined(Context.Model);
+        return Schema.HasWorkFor(Context);
     }
 }

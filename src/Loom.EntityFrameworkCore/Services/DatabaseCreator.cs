@@ -16,7 +16,7 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
     public override bool Exists() => ExistsAsync().Block();
 
     public override Task<bool> ExistsAsync(CancellationToken cancellationToken = default) =>
-        DbErrors.TranslateAsync(() => Connection.Schema.ExistsAsync(cancellationToken));
+        ToolErrors.RunAsync(() => DbErrors.TranslateAsync(() => Connection.Schema.ExistsAsync(cancellationToken)));
 
     public override bool HasTables() => Exists();
 
@@ -58,7 +58,7 @@ internal sealed class DatabaseCreator(RelationalDatabaseCreatorDependencies depe
         }
     }
 
-    public override string GenerateCreateScript() => throw DbErrors.NoMigrations();
+    public override string GenerateCreateScript() => throw ToolErrors.Of(DbErrors.NoMigrations());
 
     /// <summary>Defines the tables, and runs the function of <c>UseSeeding</c> or <c>UseAsyncSeeding</c>.</summary>
     /// <returns>Whether this call has created a table. Of servers that start together, only one does.</returns>

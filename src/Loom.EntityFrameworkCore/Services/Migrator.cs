@@ -25,15 +25,16 @@ internal sealed class Migrator(
         string? fromMigration = null,
         string? toMigration = null,
         MigrationsSqlGenerationOptions options = MigrationsSqlGenerationOptions.Default
-    ) => throw DbErrors.NoMigrations();
+    ) => throw ToolErrors.Of(DbErrors.NoMigrations());
 
     public bool HasPendingModelChanges() => false;
 
     private Task<bool> MigrateAsync(string? target, bool isAsync, CancellationToken ct)
     {
-        if (target is not null)
+        // The tool passes the name that `migrations list` has shown.
+        if (target is not (null or "" or ModelAsMigration.Id or "Model"))
         {
-            throw DbErrors.NoMigrations();
+            throw ToolErrors.Of(DbErrors.NoMigrations());
         }
 
         if (((ModelAsMigration)migrations).Classes is > 0 and int classes)
@@ -45,6 +46,6 @@ internal sealed class Migrator(
             );
         }
 
-        return ((DatabaseCreator)creator).PrepareAsync(DefineMode.Migrate, isAsync, ct);
+        return ToolErrors.RunAsync(() => ((DatabaseCreator)creator).PrepareAsync(DefineMode.Migrate, isAsync, ct));
     }
 }

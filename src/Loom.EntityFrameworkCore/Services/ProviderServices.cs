@@ -44,6 +44,7 @@ internal static class ProviderServices
             .TryAdd<IMigrator, Migrator>()
             .TryAdd<IMigrationsAssembly, ModelAsMigration>()
             .TryAdd<IHistoryRepository, ModelHistory>()
+            .TryAddProviderSpecificServices(own => own.TryAddScoped<Core.Shapes.ITableModel, ModelForecast>())
             .TryAddCoreServices();
 
     private sealed class Logging : RelationalLoggingDefinitions;

@@ -29,7 +29,7 @@ internal enum DefaultKind
 /// <summary>The value that the database gives to a column.</summary>
 internal sealed partial record ColumnDefault(DefaultKind Kind)
 {
-    public object? Constant { get; private init; }
+    public object? Constant { get; init; }
 
     /// <summary>The sequence of a counter, or null for an identity column.</summary>
     public ISequence? Sequence { get; private init; }

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Loom.EntityFrameworkCore.Model;
-using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.EntityFrameworkCore.Metadata;
 
 namespace Loom.EntityFrameworkCore.Tables;
 
@@ -16,10 +16,15 @@ internal sealed class ColumnLimits
     private readonly long tickUnit = 1;
     private readonly bool isDate;
 
-    public ColumnLimits(TableColumn column)
+    /// <param name="column">The column.</param>
+    /// <param name="source">The column in its model, or null for one without limits.</param>
+    public ColumnLimits(TableColumn column, IColumn? source)
     {
-        RelationalTypeMapping mapping = column.Source.StoreTypeMapping;
         this.column = column;
+        if (source?.StoreTypeMapping is not { } mapping)
+        {
+            return;
+        }
 
         // EF Core takes the one number of numeric(5) or timestamp(3) for a size.
         int? precision = mapping.Precision ?? mapping.Size;
@@ -27,7 +32,7 @@ internal sealed class ColumnLimits
         {
             // A converter suggests a size too, such as the length of an enum's longest name. Only a declared one counts.
             bool isDeclared = mapping.StoreType.Contains('(', StringComparison.Ordinal);
-            int? size = column.IsJson ? null : column.Source.MaxLength ?? (isDeclared ? mapping.Size : null);
+            int? size = column.IsJson ? null : source.MaxLength ?? (isDeclared ? mapping.Size : null);
             MaxLength = size > 0 ? size : null;
         }
         else if (column.Type == typeof(decimal) && precision > 0)
@@ -142,7 +147,7 @@ internal sealed class ColumnLimits
     private LoomDbException Broken(string state, string what, string advice) =>
         new(state, $"The column {column} {what}. Nothing was applied. {advice}.")
         {
-            TableName = column.Source.Table.Name,
+            TableName = column.TableName,
             ColumnName = column.Name,
         };
 }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Loom.Core.Model;
+using Loom.Core.Shapes;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Migrations;
 
@@ -8,14 +9,31 @@ namespace Loom.EntityFrameworkCore.Tables;
 /// <summary>A table of a model, as a map. It belongs to no database, because EF Core shares plans between databases.</summary>
 internal sealed class Table
 {
+    /// <summary>The annotation of an entity type with the names of the columns that it has given up.</summary>
+    public const string RemovedColumnsAnnotation = "Loom:RemovedColumns";
+
+    /// <summary>Follows the name of a column in that of the index of the rows which its backfill has not reached.</summary>
+    public const string Unfilled = "_unfilled";
+
     private static readonly ConditionalWeakTable<ITable, Table> All = [];
 
     private readonly Dictionary<string, TableColumn> byName;
     private readonly List<TableIndex> indexes = [];
+    private readonly ITable? source;
+
+    /// <summary>Creates a table from its stored shape, for a writer whose model lacks it or some of its rules.</summary>
+    public Table(string name, TableColumn[] columns, TableShape shape)
+    {
+        Name = name;
+        Columns = columns;
+        byName = Columns.ToDictionary(column => column.Name);
+        Versions = [];
+        indexes.Add(new(this, $"PK_{name}", Array.ConvertAll(shape.Key, one => byName[one]), definition: null, 0));
+    }
 
     private Table(ITable source)
     {
-        Source = source;
+        this.source = source;
         Name = MapNameOf(source);
         Columns = [.. source.Columns.Select((column, ordinal) => new TableColumn(column, ordinal))];
         byName = Columns.ToDictionary(column => column.Name);
@@ -39,9 +57,21 @@ internal sealed class Table
                 AddIndex(key.Name, Own(key.Columns), isUnique: false);
             }
         }
+
+        foreach (TableColumn column in Columns.Where(one => one.Backfill is not null))
+        {
+            AddIndex(column.Name + Unfilled, Key.Columns[..1], isUnique: false, column.IsUnfilled);
+            UnfilledRows[column] = indexes[^1];
+        }
     }
 
-    public ITable Source { get; }
+    public ITable Source => source ?? throw new InvalidOperationException($"{this} is a table of another model.");
+
+    /// <summary>Whether it comes from a stored shape, and so has no <see cref="Source"/>.</summary>
+    public bool IsOfShape => source is null;
+
+    /// <summary>For each column with a backfill, the index of the rows that have no value for it.</summary>
+    public Dictionary<TableColumn, TableIndex> UnfilledRows { get; } = [];
 
     /// <summary>The name of its map, without that of the database.</summary>
     public string Name { get; }
@@ -57,10 +87,24 @@ internal sealed class Table
     public TableIndex Key => indexes[0];
 
     /// <summary>Its foreign keys.</summary>
-    public Reference[] Parents => field ??= [.. Source.ForeignKeyConstraints.Select(Describe)];
+    public Reference[] Parents
+    {
+        get => field ??= [.. Source.ForeignKeyConstraints.Select(Describe)];
+        set;
+    }
 
     /// <summary>The foreign keys that refer to it.</summary>
-    public Reference[] Children => field ??= [.. Source.ReferencingForeignKeyConstraints.Select(Describe)];
+    public Reference[] Children
+    {
+        get => field ??= [.. Source.ReferencingForeignKeyConstraints.Select(Describe)];
+        set;
+    }
+
+    /// <summary>The columns, and the paths inside JSON, that its entities have given up.</summary>
+    public IEnumerable<string> RemovedColumns =>
+        Source.EntityTypeMappings.SelectMany(one =>
+            one.TypeBase[RemovedColumnsAnnotation] is string names ? names.Split('\n') : []
+        );
 
     public TableColumn this[string name] => byName[name];
 
@@ -84,7 +128,16 @@ internal sealed class Table
     public TableIndex? FindIndexOn(TableColumn[] columns) =>
         indexes.Find(index => !index.IsFiltered && index.Columns.AsSpan().StartsWith(columns));
 
-    public override string ToString() => Source.Name;
+    public TableColumn? Find(string name) => byName.GetValueOrDefault(name);
+
+    /// <summary>Adds an index of the store to a table that comes from a shape.</summary>
+    public TableIndex Adopt(IndexDefinition definition, TableColumn[] columns)
+    {
+        indexes.Add(new(this, definition.Name, columns, definition, indexes.Count));
+        return indexes[^1];
+    }
+
+    public override string ToString() => source?.Name ?? Name;
 
     /// <summary>Escapes what a map's name must not have, as a URL does. This is a stored format.</summary>
     private static string MapNameOf(ITable table)
@@ -121,6 +174,18 @@ internal sealed class Table
 
         // A filter changes a result only in a unique index. Queries get an index that has all rows.
         Term? filter = index is { IsUnique: true, Filter: { } sql } ? ParseFilter(index.Name, sql, columns) : null;
+
+        // The rows that wait for a backfill all read the same default, which must not count as a duplicate.
+        foreach (
+            TableColumn column in columns.Where(one =>
+                index.IsUnique && one is { Backfill: not null, Missing: not null }
+            )
+        )
+        {
+            Term isFilled = new(TermKind.Not, column.IsUnfilled);
+            filter = filter is null ? isFilled : new(TermKind.And, filter, isFilled);
+        }
+
         AddIndex(index.Name, columns, index.IsUnique, filter);
         if (filter is not null && FindIndexOn(columns) is null)
         {
@@ -164,4 +229,11 @@ internal sealed record Reference(
     public Table Child => ChildIndex.Table;
 
     public Table Parent => ParentIndex.Table;
+
+    /// <summary>Its rule in words, which is the same in each model that has it.</summary>
+    public string Rule => RuleOf(Columns.Select(one => one.Name), Parent.Name);
+
+    /// <summary>This is a stored format.</summary>
+    public static string RuleOf(IEnumerable<string> columns, string parent) =>
+        $"{string.Join(", ", columns)} refers to a row of {parent}";
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Core.Model;
+using Loom.Core.Shapes;
 using Loom.EntityFrameworkCore.Model;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -9,31 +10,57 @@ namespace Loom.EntityFrameworkCore.Tables;
 /// <summary>A column, which is a member of each row's JSON.</summary>
 internal sealed class TableColumn
 {
+    /// <summary>The annotation of a property with a backfill. It has the names of the properties which that reads.</summary>
+    public const string BackfillSources = "Loom:Backfill";
+
     private readonly Func<Scalar, object> read;
+    private readonly IColumn? source;
 
     public TableColumn(IColumn source, int ordinal)
+        : this(source.Table.Name, source.Name, ordinal, Values.StoredTypeOf(source.StoreTypeMapping), HoldsJson(source))
     {
-        RelationalTypeMapping mapping = source.StoreTypeMapping;
-        Source = source;
-        Ordinal = ordinal;
-        Name = source.Name;
-        JsonStart = [(byte)',', .. StoredJson.Write(Name), (byte)':'];
-        Type = Values.StoredTypeOf(mapping);
-        IsJson =
-            mapping is StructuralJsonTypeMapping || (mapping.ElementTypeMapping is not null && Type == typeof(string));
-        Form = KeyPart.FormOf(Type, isIndexed: true) ?? KeyForms.String;
-        read = IsJson ? static json => Encoding.UTF8.GetString(json.Bytes) : StoredJson.ReaderOf(Type);
-        Limits = new(this);
+        this.source = source;
+        IsNullable = source.IsNullable;
+        Backfill = source
+            .PropertyMappings.Select(one => one.Property[BackfillSources] as string)
+            .FirstOrDefault(names => names is not null)
+            ?.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Limits = new(this, source);
         Default = ColumnDefault.Of(source, Type);
         Missing = MissingValue();
-        Member = new(TermKind.Member, new Term(TermKind.Record))
-        {
-            Name = Name,
-            Value = Missing is null ? Scalar.Null : Scalar.OfJson(JsonOf(Missing)),
-        };
     }
 
-    public IColumn Source { get; }
+    /// <summary>Creates a column of another model from its stored shape. It has no limits.</summary>
+    /// <param name="table">The name of its table.</param>
+    /// <param name="member">Its shape.</param>
+    /// <param name="ordinal">Its place in the table.</param>
+    /// <param name="type">The type that it stores, or null for JSON.</param>
+    public TableColumn(string table, MemberShape member, int ordinal, Type? type)
+        : this(table, member.Name, ordinal, type ?? typeof(string), isJson: type is null)
+    {
+        Missing = Read(Scalar.OfJson(Encoding.UTF8.GetBytes(member.Default ?? "null")));
+        Default = new(DefaultKind.Constant) { Constant = Missing };
+    }
+
+    private TableColumn(string table, string name, int ordinal, Type type, bool isJson)
+    {
+        TableName = table;
+        Ordinal = ordinal;
+        Name = name;
+        JsonStart = [(byte)',', .. StoredJson.Write(Name), (byte)':'];
+        Type = type;
+        IsJson = isJson;
+        Form = KeyPart.FormOf(Type, isIndexed: true) ?? KeyForms.String;
+        read = IsJson ? static json => Encoding.UTF8.GetString(json.Bytes) : StoredJson.ReaderOf(Type);
+        Limits = new(this, source: null);
+    }
+
+    public IColumn Source => source ?? throw new InvalidOperationException($"{this} is a column of another model.");
+
+    /// <summary>Whether it comes from a stored shape, and so has no <see cref="Source"/>.</summary>
+    public bool IsOfShape => source is null;
+
+    public string TableName { get; }
 
     public int Ordinal { get; }
 
@@ -54,7 +81,10 @@ internal sealed class TableColumn
     /// <summary>Whether it holds integers or Guids, which are equal only if they are the same.</summary>
     public bool IsIdentifier => Form is KeyForms.Integer or KeyForms.Guid;
 
-    public bool IsNullable => Source.IsNullable;
+    public bool IsNullable { get; } = true;
+
+    /// <summary>The names of the properties that its backfill reads, or null if it has none.</summary>
+    public string[]? Backfill { get; }
 
     /// <summary>The base type whose subclasses it tells apart, or null if it is no discriminator.</summary>
     public IEntityType? HierarchyOfDiscriminator =>
@@ -65,13 +95,34 @@ internal sealed class TableColumn
 
     public ColumnLimits Limits { get; }
 
-    public ColumnDefault Default { get; }
+    public ColumnDefault Default { get; } = new(DefaultKind.Constant);
 
     /// <summary>The value that it has in a row which is older than the column.</summary>
     public object? Missing { get; }
 
     /// <summary>The term that finds its JSON in a row.</summary>
-    public Term Member { get; }
+    public Term Member =>
+        field ??= new(TermKind.Member, new Term(TermKind.Record))
+        {
+            Name = Name,
+            Value = Missing is null ? Scalar.Null : Scalar.OfJson(JsonOf(Missing)),
+        };
+
+    /// <summary>The condition that a row has no value for it: the row lacks it, or has a null although it is required.</summary>
+    public Term IsUnfilled
+    {
+        get
+        {
+            // Only a member that the row lacks is null with one default, and not with another.
+            Term isNull = IsNullWith(Scalar.Null);
+            return IsNullable
+                ? new(TermKind.And, isNull, new(TermKind.Not, IsNullWith(Scalar.OfJson("0"u8.ToArray()))))
+                : isNull;
+
+            Term IsNullWith(Scalar missing) =>
+                new(TermKind.In, Member with { Value = missing }) { Values = [Scalar.Null] };
+        }
+    }
 
     /// <summary>The term that computes its value for an index.</summary>
     public Term Term => field ??= new(TermKind.Read, Member) { Form = Form };
@@ -98,7 +149,14 @@ internal sealed class TableColumn
         return isInIndex ? StoredScalars.WriteIndexed(scalar) : StoredScalars.WriteKey(scalar);
     }
 
-    public override string ToString() => $"{Source.Table.Name}.{Name}";
+    public override string ToString() => $"{TableName}.{Name}";
+
+    private static bool HoldsJson(IColumn column) =>
+        column.StoreTypeMapping is var mapping
+        && (
+            mapping is StructuralJsonTypeMapping
+            || (mapping.ElementTypeMapping is not null && Values.StoredTypeOf(mapping) == typeof(string))
+        );
 
     private object? MissingValue()
     {

@@ -160,7 +160,7 @@ internal sealed class Committer(LoomDatabase database, Statement statement, Comm
         else
         {
             conditions.AddRange(LockConditions(workspace));
-            conditions.AddRange(workspace.Changes.Tables.Values.Select(changes => IsDefined(stored, changes.Table)));
+            conditions.AddRange(workspace.Changes.Tables.Values.Select(changes => IsDefined(workspace, changes.Table)));
         }
 
         return new([.. workspace.Log.ToConditions(stored), .. conditions], writes, stored.Inherited, Error: null);
@@ -182,13 +182,13 @@ internal sealed class Committer(LoomDatabase database, Statement statement, Comm
     }
 
     /// <summary>Returns the condition that a table exists. It also shows the store that this writer keeps the table's rules.</summary>
-    private Compare IsDefined(Snapshot stored, Table table)
-    {
-        KeyRange key = KeyRange.Single(database.MapOf(table).Table);
-        return stored.Read(new(key)).KeyValues is [var mark]
-            ? new(key, CompareTarget.Mod, CompareOperator.Equal, mark.ModRevision.Number)
-            : throw new UndefinedTableException();
-    }
+    private Compare IsDefined(Workspace workspace, Table table) =>
+        new(
+            KeyRange.Single(database.MapOf(table).Table),
+            CompareTarget.Mod,
+            CompareOperator.Equal,
+            workspace.MarkOf(table) ?? throw new UndefinedTableException()
+        );
 
     /// <summary>Returns the conditions that no other transaction locks what this commit writes without a lock of its own.</summary>
     private IEnumerable<Compare> LockConditions(Workspace workspace)

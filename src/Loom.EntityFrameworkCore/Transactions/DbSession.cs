@@ -46,7 +46,7 @@ internal sealed class DbSession(LoomDatabase database)
     {
         ThrowIfInFunction();
         return Transaction is { } open
-            ? open.WriteAsync(statement, added, limits)
+            ? WithTablesAsync(() => open.WriteAsync(statement, added, limits), limits.Token)
             : WithTablesAsync(() => CommitAloneAsync(statement, added, limits), limits.Token);
     }
 
@@ -90,11 +90,20 @@ internal sealed class DbSession(LoomDatabase database)
     private async Task<int> WithTablesAsync(Func<Task<int>> commit, CancellationToken ct)
     {
         const int MaxTries = 3;
+        const int MaxLifted = 64;
+        int lifted = 0;
         for (int tries = 1; ; tries++)
         {
             try
             {
                 return await commit().ConfigureAwait(false);
+            }
+            catch (LapsedRuleException lapsed)
+            {
+                await (
+                    ++lifted <= MaxLifted ? lapsed.LiftAsync(database, ct) : throw DbErrors.Changed()
+                ).ConfigureAwait(false);
+                tries--;
             }
             catch (UndefinedTableException) when (tries == MaxTries)
             {

@@ -162,7 +162,7 @@ internal sealed class HeldLocks(LoomDatabase database)
     }
 
     private static LoomDbException Unavailable(Table table, string message) =>
-        new(LoomSqlStates.LockNotAvailable, message) { TableName = table.Source.Name };
+        new(LoomSqlStates.LockNotAvailable, message) { TableName = table.ToString() };
 
     private static TimeSpan TimeLeft(Table table, long startedAt, CommandLimits limits) =>
         limits.Timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left
@@ -305,7 +305,7 @@ internal sealed class HeldLocks(LoomDatabase database)
                         $"This transaction waits for a row of {table}, whose holder waits for this one. Nothing was applied. Run the whole transaction again. To avoid that, write rows in the same order everywhere."
                     )
                     {
-                        TableName = table.Source.Name,
+                        TableName = table.ToString(),
                     };
                 }
             }

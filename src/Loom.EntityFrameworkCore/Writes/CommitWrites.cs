@@ -21,7 +21,7 @@ internal static class CommitWrites
             // A put is refused if a unique index of the model has been dropped, so no duplicate can slip in.
             byte[] required = PackedParts.Write(
                 changes
-                    .Table.Indexes.Where(one => one is { IsUnique: true, IsKey: false })
+                    .Table.Indexes.Where(one => one is { IsUnique: true, IsKey: false, Table.IsOfShape: false })
                     .Select(one => Encoding.UTF8.GetBytes(one.Id))
             );
             foreach (

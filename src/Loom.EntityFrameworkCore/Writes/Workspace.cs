@@ -20,6 +20,10 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
     public const int MaxRows = OperationLimits.MaxOperations - 10_000;
 
     private readonly Queue<(TableRow? Old, TableRow? Next)> unsettled = [];
+    private readonly List<(Table Table, long? Mark, OtherRules Others)> known = [];
+
+    /// <summary>Whether the rules of other models count. They do not while a model is defined, which may remove some.</summary>
+    public bool KeepsOtherRules { get; set; } = true;
 
     public Snapshot Stored => stored;
 
@@ -45,6 +49,9 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
     /// <summary>Returns the tables for a statement that searches for its rows.</summary>
     /// <param name="isProtected">Whether the commit must check all that is read, and not only the rows that change.</param>
     public RowView View(bool isProtected) => new(stored, Changes, reads ?? (isProtected ? Log : null));
+
+    /// <summary>Returns the revision at which a table or its rules were last defined, or null if it does not exist.</summary>
+    public long? MarkOf(Table table) => Know(table).Mark;
 
     /// <summary>Reads a row, on whose state or absence the statement then relies.</summary>
     public TableRow? Get(Table table, ReadOnlyMemory<byte> id) => new RowView(stored, Changes, Log).Get(table, id);
@@ -86,6 +93,14 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             Dictionary<TableColumn, object?> more = new(values);
             Array.ForEach(table.Versions, column => more.TryAdd(column, column.Default.Next(column.Type)));
             values = more;
+        }
+
+        foreach (UnknownParts parts in OthersOf(table).Parts)
+        {
+            if (values.GetValueOrDefault(parts.Column) is string document && old[parts.Column] is string before)
+            {
+                values = new Dictionary<TableColumn, object?>(values) { [parts.Column] = parts.Keep(before, document) };
+            }
         }
 
         TableRow next = old.With(values);
@@ -155,6 +170,7 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             if (Present(next) is { } present)
             {
                 RequireParents(old, present);
+                RequireOtherRules(old, present);
             }
         }
 
@@ -174,10 +190,41 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             : values;
     }
 
+    /// <summary>The same for the columns of a key, which may be one of another model.</summary>
+    private static object?[]? NewValues(TableRow row, TableRow? other, TableIndex key) =>
+        NewValues(TableChanges.As(key.Table, row)!, TableChanges.As(key.Table, other), key.Columns);
+
+    private (Table Table, long? Mark, OtherRules Others) Know(Table table)
+    {
+        foreach ((Table Table, long? Mark, OtherRules Others) one in known)
+        {
+            if (one.Table == table)
+            {
+                return one;
+            }
+        }
+
+        KeyRange key = KeyRange.Single(stored.Database.MapOf(table).Table);
+        long? mark = stored.Read(new(key)).KeyValues is [var only] ? only.ModRevision.Number : null;
+        OtherRules others =
+            mark is { } revision && KeepsOtherRules && !table.IsOfShape
+                ? StoredTables.AsOf(stored.Database, revision).RulesBeyond(table)
+                : OtherRules.None;
+        known.Add((table, mark, others));
+        return known[^1];
+    }
+
+    private OtherRules OthersOf(Table table) => Know(table).Others;
+
+    /// <summary>Returns the foreign keys to a table, also those that only other models have.</summary>
+    private Reference[] ChildrenOf(Table table) =>
+        OthersOf(table).Children is [_, ..] others ? [.. table.Children, .. others] : table.Children;
+
     private void Put(TableRow? old, TableRow? next)
     {
         Table table = (old ?? next)!.Table;
         ReadOnlyMemory<byte> id = (old ?? next)!.Id;
+        next = next is null ? null : OthersOf(table).LeaveToBackfills(old, next);
         if (Changes.Of(table)?.Rows.ContainsKey(id) == true)
         {
             SupersededBytes += old?.Bytes ?? 0;
@@ -207,9 +254,9 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
 
     private void Cascade(TableRow deleted)
     {
-        foreach (Reference reference in deleted.Table.Children.Where(Cascades))
+        foreach (Reference reference in ChildrenOf(deleted.Table).Where(Cascades))
         {
-            if (NewValues(deleted, null, reference.ParentIndex.Columns) is not { } key)
+            if (NewValues(deleted, null, reference.ParentIndex) is not { } key)
             {
                 continue;
             }
@@ -238,17 +285,19 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
 
     private void RequireNoOrphans(TableRow old, TableRow? next)
     {
-        foreach (Reference reference in old.Table.Children.Where(one => next is not null || !Cascades(one)))
+        foreach (Reference reference in ChildrenOf(old.Table).Where(one => next is not null || !Cascades(one)))
         {
             if (
-                NewValues(old, next, reference.ParentIndex.Columns) is { } key
+                NewValues(old, next, reference.ParentIndex) is { } key
                 && FindAll(reference.ChildIndex, key).FirstOrDefault() is { } child
                 && !HasParent(reference, key)
             )
             {
                 Log.NoteRow(child.Table, child.Id, child);
                 NoteObstacle(child);
-                throw RuleErrors.HasChildren(reference);
+                throw OthersOf(old.Table).Contradicted.Contains(reference)
+                    ? RuleClaims.ErrorOf(stored.Database, reference.Child, RowRule.Of(reference))
+                    : RuleErrors.HasChildren(reference);
             }
         }
     }
@@ -260,6 +309,36 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
             if (NewValues(row, old, reference.Columns) is { } key && !HasParent(reference, key))
             {
                 throw RuleErrors.NoParent(reference);
+            }
+        }
+    }
+
+    /// <summary>Checks the rules that other models have added. A row that has broken one before may go on doing so.</summary>
+    private void RequireOtherRules(TableRow? own, TableRow written)
+    {
+        OtherRules others = OthersOf(written.Table);
+        if (others.Stored is not { } table)
+        {
+            return;
+        }
+
+        TableRow? old = TableChanges.As(table, own);
+        TableRow row = TableChanges.As(table, written)!;
+        foreach (RowRule rule in others.Checks.Where(one => !others.AwaitsBackfill(row, one.Columns)))
+        {
+            if (!rule.Holds(row, Unlogged) && (old is null || rule.Holds(old, Unlogged)))
+            {
+                throw RuleClaims.ErrorOf(stored.Database, table, rule);
+            }
+        }
+
+        foreach (Reference reference in others.Parents.Where(one => !others.AwaitsBackfill(row, one.Columns)))
+        {
+            if (NewValues(row, old, reference.Columns) is { } key && !HasParent(reference, key))
+            {
+                throw others.MayLapse(reference)
+                    ? RuleClaims.ErrorOf(stored.Database, table, RowRule.Of(reference))
+                    : RuleErrors.NoParent(reference);
             }
         }
     }

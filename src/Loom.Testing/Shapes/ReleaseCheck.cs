@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Core.Records;
 using Loom.Core.Shapes;
 
@@ -11,10 +12,11 @@ internal sealed class ReleaseCheck(string path, Dictionary<string, SavedMap> pro
     private readonly SortedSet<string> changedIndexes = new(StringComparer.Ordinal);
 
     /// <exception cref="LoomException">ShapeMismatch, with all refusals.</exception>
-    public ShapeReport Run(ILoomMap[] maps)
+    public ShapeReport Run(ILoomMap[] maps, TableForecast tables)
     {
-        string[] names = [.. maps.Select(map => map.Name).Distinct()];
-        if (!Array.Exists(names, production.ContainsKey))
+        string[] names = [.. maps.Select(map => map.Name).Union(tables.Indexes.Keys)];
+        refusals.AddRange(tables.Refusals);
+        if (refusals.Count == 0 && !Array.Exists(names, production.ContainsKey))
         {
             throw new InvalidOperationException(
                 $"Nothing was checked, because {path} has none of the maps of this test. It has [{string.Join(", ", production.Keys)}], and the test has [{string.Join(", ", names)}]. Save the shapes of the right cluster. From a host, the check takes the maps of AddMap. For a keyed store, set ShapeCheckOptions.StoreName."
@@ -26,8 +28,16 @@ internal sealed class ReleaseCheck(string path, Dictionary<string, SavedMap> pro
             CheckMap(classes, production.GetValueOrDefault(classes.Key));
         }
 
+        foreach (
+            (string table, IndexDefinition[] indexes) in tables.Indexes.Where(one => production.ContainsKey(one.Key))
+        )
+        {
+            Array.ForEach(indexes, index => NoteIfNew(table, index, production[table]));
+        }
+
         ShapeReport report = new()
         {
+            NewRules = tables.NewRules,
             NewIndexes = [.. newIndexes],
             ChangedIndexes = [.. changedIndexes],
             NewMaps = [.. names.Except(production.Keys)],
@@ -84,6 +94,15 @@ internal sealed class ReleaseCheck(string path, Dictionary<string, SavedMap> pro
         return [.. guard.RefusalsBy(shape, writes: true).Select(refusal => refusal.Text + advice)];
     }
 
+    private void NoteIfNew(string map, IndexDefinition index, SavedMap saved)
+    {
+        if (!saved.Indexes.ContainsKey(index.Id))
+        {
+            bool replaces = saved.Indexes.Values.Any(old => old.Name == index.Name);
+            (replaces ? changedIndexes : newIndexes).Add($"{map}/{index.Name}");
+        }
+    }
+
     private void CheckIndexes(MapIndexes map, SavedMap saved)
     {
         bool isVersionNew = saved.Shape?.Versions.Keys.All(version => version < map.Version) == true;
@@ -91,12 +110,7 @@ internal sealed class ReleaseCheck(string path, Dictionary<string, SavedMap> pro
         {
             string name = $"{map.Name}/{index.Name}";
             bool isStored = saved.Indexes.ContainsKey(index.Id);
-            if (!isStored)
-            {
-                bool replaces = saved.Indexes.Values.Any(old => old.Name == index.Name);
-                (replaces ? changedIndexes : newIndexes).Add(name);
-            }
-
+            NoteIfNew(map.Name, index.Definition, saved);
             if (
                 (!isStored || isVersionNew)
                 && saved.Shape is { } shape

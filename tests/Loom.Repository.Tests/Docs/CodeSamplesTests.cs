@@ -36,6 +36,7 @@ public sealed partial class CodeSamplesTests
     [TestCase("docs/embed/queries.md")]
     [TestCase("docs/embed/ef-core.md")]
     [TestCase("docs/embed/ef-core-move.md")]
+    [TestCase("docs/embed/ef-core-model.md")]
     [TestCase("docs/embed/maps-for-ef-users.md")]
     [TestCase("docs/embed/indexes.md")]
     [TestCase("docs/embed/transactions.md")]

@@ -1,4 +1,5 @@
 using Loom.EntityFrameworkCore.Tests.Support;
+using Loom.Testing;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata.Builders;
 using NUnit.Framework;
@@ -115,8 +116,13 @@ public sealed class ModelChangeTests : ShopTests
     {
         await AddAsync(OpenModel(model => model.Entity<Product>()), new Product());
         await FillAsync("a");
-        await Noted(isRequired: true).Database.MigrateAsync();
+        LoomTestProcess strict = Test.StartProcess();
+        await OpenModel(strict, model => model.Entity<Product>().Property<string>("Note").IsRequired())
+            .Database.MigrateAsync();
+        Assert.That(await StateOfAsync(() => FillAsync(null)), Is.EqualTo(LoomSqlStates.NotNullViolation));
 
+        strict.Kill();
+        await Test.AdvanceAsync(TimeSpan.FromSeconds(15));
         await FillAsync(null);
 
         Assert.That(
@@ -230,6 +236,96 @@ public sealed class ModelChangeTests : ShopTests
             });
     }
 
+    [Test]
+    public async Task Another_schema_needs_a_declaration_and_both_pieces_of_advice_work()
+    {
+        await AddAsync(InSchema("a", _ => { }), new Product());
+
+        Assert.That(
+            (await FailureOfAsync(() => InSchema("b", _ => { }).Database.MigrateAsync())).Message,
+            Does.Contain("ToTable(\"Product\", \"a\")").And.Contain("HasUnrelatedTables(\"*\")")
+        );
+        Assert.That(
+            await InSchema("b", model => model.Entity<Product>().ToTable("Product", "a")).Set<Product>().CountAsync(),
+            Is.EqualTo(1)
+        );
+        Assert.That(await InSchema("b", model => model.HasUnrelatedTables("*")).Set<Product>().CountAsync(), Is.Zero);
+
+        DbContext InSchema(string schema, Action<ModelBuilder> more) =>
+            OpenModel(model =>
+            {
+                model.HasDefaultSchema(schema).Entity<Product>();
+                more(model);
+            });
+    }
+
+    [Test]
+    public async Task A_table_that_is_renamed_together_with_its_context_needs_a_declaration()
+    {
+        await SaveAsync(new Product());
+
+        Assert.That(
+            (await FailureOfAsync(() => OpenModel(model => model.Entity<Product>()).Database.MigrateAsync())).Message,
+            Does.Contain("ToTable(\"Products\")").And.Contain("HasUnrelatedTables(\"Products\")")
+        );
+        Assert.That(
+            await OpenModel(model => model.HasUnrelatedTables("Products").Entity<Product>())
+                .Set<Product>()
+                .CountAsync(),
+            Is.Zero
+        );
+    }
+
+    [Test]
+    public async Task A_property_inside_JSON_becomes_required_only_if_each_document_has_it()
+    {
+        DbContext old = Zoo(_ => { });
+        await AddAsync(old, new Dog());
+
+        Assert.That(
+            (await FailureOfAsync(() => Strict().Database.MigrateAsync())).Message,
+            Does.Contain("1 rows of Pets break the new rule that Home.City has a value")
+        );
+        await old.Set<Pet>().ExecuteUpdateInStepsAsync("cities", set => set.SetProperty(one => one.Home.City, "Bern"));
+        await Strict().Database.MigrateAsync();
+        Assert.That(await StateOfAsync(() => AddAsync(old, new Dog())), Is.EqualTo(LoomSqlStates.NotNullViolation));
+
+        DbContext Strict() => Zoo(model => Home(model).Property(one => one.City).IsRequired());
+    }
+
+    [Test]
+    public async Task A_removed_subclass_must_have_no_rows_unless_the_model_hides_them()
+    {
+        DbContext old = Zoo(model => model.Entity<Cat>());
+        await AddAsync(old, new Dog(), new Cat());
+
+        Assert.That(
+            (await FailureOfAsync(() => Zoo(_ => { }).Database.MigrateAsync())).Message,
+            Does.Contain("no row has Discriminator=Cat").And.Contain("IsComplete(false)")
+        );
+        Assert.That(
+            await Zoo(model => model.Entity<Pet>().HasDiscriminator().IsComplete(false)).Set<Pet>().CountAsync(),
+            Is.EqualTo(1)
+        );
+        await old.Set<Cat>().ExecuteDeleteAsync();
+        Assert.That(await Zoo(_ => { }).Set<Pet>().ToListAsync(), Has.Count.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_rollback_starts_beside_a_later_subclass_and_never_takes_its_rows_for_another_class()
+    {
+        await AddAsync(Zoo(_ => { }), new Dog());
+        await AddAsync(Zoo(model => model.Entity<Cat>()), new Cat());
+
+        DbContext old = Zoo(_ => { });
+
+        Assert.That(await old.Set<Dog>().ToListAsync(), Has.Count.EqualTo(1));
+        await Assert.ThatAsync(
+            () => old.Set<Pet>().ToListAsync(),
+            Throws.InvalidOperationException.With.Message.Contain("Cat")
+        );
+    }
+
     private static ComplexPropertyBuilder<Address> Home(ModelBuilder model) =>
         model.Entity<Pet>().ComplexProperty(one => one.Home);
 
@@ -257,6 +353,8 @@ public sealed class ModelChangeTests : ShopTests
     }
 
     public sealed class Dog : Pet;
+
+    public sealed class Cat : Pet;
 
     public sealed class Address
     {

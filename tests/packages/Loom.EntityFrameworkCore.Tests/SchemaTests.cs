@@ -63,6 +63,21 @@ public sealed class SchemaTests : ShopTests
     }
 
     [Test]
+    public async Task The_advice_for_another_key_works()
+    {
+        DbContext next = OpenModel(model =>
+        {
+            Titled(model.SharedTypeEntity<Bag>("Former").ToTable("Notes")).Property<int>("Id");
+            Titled(model.SharedTypeEntity<Bag>("Notes").ToTable("Notes2")).Property<Guid>("Id");
+        });
+
+        Notes(next)
+            .AddRange(await next.Set<Bag>("Former").Select(one => new Bag { { "Title", one["Title"] } }).ToListAsync());
+
+        Assert.That(await next.SaveChangesAsync(), Is.EqualTo(3));
+    }
+
+    [Test]
     public async Task Old_rows_read_a_new_column_as_its_default_and_an_old_release_keeps_its_values()
     {
         DbContext next = Release(note =>
@@ -82,11 +97,16 @@ public sealed class SchemaTests : ShopTests
         DbContext otherDefault = Release(note => Titled(note).Property<int>("Stars").HasDefaultValue(4));
         Assert.That(
             (await FailureOfAsync(() => otherDefault.Database.MigrateAsync())).Message,
-            Does.Contain("2 rows of Notes").And.Contain("Set Stars in all rows")
+            Does.Contain("2 rows of Notes").And.Contain("HasBackfill(e => EF.Property<Int32>(e, \"Stars\")")
         );
-        await Notes(next)
-            .ExecuteUpdateInStepsAsync(set => set.SetProperty(one => (int)one["Stars"]!, one => (int)one["Stars"]!));
-        Assert.That(await Notes(otherDefault).SumAsync(one => (int)one["Stars"]!), Is.EqualTo(11));
+        DbContext advised = OpenModel(model =>
+        {
+            EntityTypeBuilder<Bag> note = model.SharedTypeEntity<Bag>("Notes");
+            Titled(note).Property<int>("Id");
+            note.Property<int>("Stars").HasDefaultValue(4);
+            note.HasBackfill(e => EF.Property<int>(e, "Stars"), e => 3);
+        });
+        Assert.That(await Notes(advised).SumAsync(one => (int)one["Stars"]!), Is.EqualTo(11));
     }
 
     [Test]

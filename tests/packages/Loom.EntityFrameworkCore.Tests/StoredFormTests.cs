@@ -12,10 +12,10 @@ namespace Loom.EntityFrameworkCore.Tests;
 /// <remarks>Each line of the golden file is the kind, the name and the value of one stored thing. Never change that file.</remarks>
 public sealed class StoredFormTests : ShopTests
 {
-    private static readonly string Golden = Path.Combine(
-        TestRun.Repository,
-        "tests/packages/Loom.EntityFrameworkCore.Tests/Golden/tables-1.txt"
-    );
+    /// <summary>The number of the golden file that has what this build stores.</summary>
+    private const int Newest = 2;
+
+    private static readonly string Golden = GoldenOf(Newest);
 
     public enum Color
     {
@@ -44,9 +44,9 @@ public sealed class StoredFormTests : ShopTests
     }
 
     [Test]
-    public async Task This_build_reads_the_golden_file_whole_and_needs_no_change_of_it()
+    public async Task This_build_reads_each_golden_file_whole_and_changes_no_row_or_index([Range(1, Newest)] int file)
     {
-        string[][] lines = [.. (await File.ReadAllLinesAsync(Golden)).Select(line => line.Split('\t'))];
+        string[][] lines = [.. (await File.ReadAllLinesAsync(GoldenOf(file))).Select(line => line.Split('\t'))];
         foreach (string[] line in lines.Where(one => one[0] != "lock"))
         {
             byte[] value = Encoding.UTF8.GetBytes(line[2]);
@@ -79,7 +79,11 @@ public sealed class StoredFormTests : ShopTests
         Thing expected = Sample();
         expected.Id = expected.Parts[0].ThingId = 1;
         Assert.That(JsonSerializer.Serialize(read, Json), Is.EqualTo(JsonSerializer.Serialize(expected, Json)));
-        Assert.That(Dump(), Is.EqualTo(before));
+
+        // The shapes of an earlier build gain what this one knows about the same model.
+        Assert.That(Dump().Where(MustStay), Is.EqualTo(before.Where(MustStay)));
+
+        bool MustStay(string line) => file == Newest || line.Split('\t')[0] is "key" or "index";
     }
 
     [Test]
@@ -104,6 +108,9 @@ public sealed class StoredFormTests : ShopTests
 
     private static JsonSerializerOptions Json { get; } =
         new() { NumberHandling = System.Text.Json.Serialization.JsonNumberHandling.AllowNamedFloatingPointLiterals };
+
+    private static string GoldenOf(int number) =>
+        Path.Combine(TestRun.Repository, $"tests/packages/Loom.EntityFrameworkCore.Tests/Golden/tables-{number}.txt");
 
     private Task UntilIndexesAreBuiltAsync() =>
         Wait.UntilAsync(

@@ -42,6 +42,9 @@ internal sealed class NamedUpdate
 
     public string Name { get; }
 
+    /// <summary>The condition that the stored state is the one that this call knows.</summary>
+    public Compare IsUnchanged => known.IsEmpty ? Missing(key) : Value(key) == known;
+
     /// <summary>Reads the stored state. An update that has not started gets a new one.</summary>
     /// <exception cref="InvalidOperationException">The name belongs to another query, or its state was deleted or
     /// overwritten.</exception>
@@ -98,7 +101,10 @@ internal sealed class NamedUpdate
     }
 
     /// <summary>Adds the state after a step to its transaction.</summary>
-    public void Put(LoomTransaction t, UpdateState next) => t.Add(new PutOperation(key, next.Write()));
+    public void Put(LoomTransaction t, UpdateState next) => t.Add(PutOf(next));
+
+    /// <summary>Returns the write that stores a state.</summary>
+    public PutOperation PutOf(UpdateState next) => new(key, next.Write());
 
     /// <summary>Notes that the transaction with this state was applied.</summary>
     public void NoteCommitted(UpdateState state) => known = state.Write();
@@ -121,8 +127,7 @@ internal sealed class NamedUpdate
             SavedAt = writer.Store.Time.GetUtcNow(),
             Error = error.Length > MaxErrorLength ? error[..MaxErrorLength] + "…" : error,
         };
-        Compare isUnchanged = known.IsEmpty ? Missing(key) : Value(key) == known;
-        Transaction note = new([isUnchanged], [new PutOperation(key, failed.Write())], []);
+        Transaction note = new([IsUnchanged], [PutOf(failed)], []);
         try
         {
             await writer.Keys.TransactAsync(note, null, ct).ConfigureAwait(false);

@@ -47,14 +47,12 @@ public abstract class ShopTests
     protected ShopDb Open(Action<LoomDbContextOptionsBuilder>? options = null) => Keep(ShopDb.On(Store, options));
 
     /// <summary>Opens a context with a model of its own, as another release of an application has.</summary>
-    protected DbContext OpenModel(Action<ModelBuilder> build, Action<DbContextOptionsBuilder>? options = null)
-    {
-        DbContextOptionsBuilder builder = new DbContextOptionsBuilder()
-            .UseLoom(Store)
-            .ReplaceService<Microsoft.EntityFrameworkCore.Infrastructure.IModelCacheKeyFactory, ModelKeys>();
-        options?.Invoke(builder);
-        return Keep(new BuiltDb(builder.Options, build));
-    }
+    protected DbContext OpenModel(Action<ModelBuilder> build, Action<DbContextOptionsBuilder>? options = null) =>
+        Keep(BuiltDb.On(Store, build, options));
+
+    /// <summary>The same in another process, which the test can kill.</summary>
+    protected DbContext OpenModel(LoomTestProcess process, Action<ModelBuilder> build) =>
+        Keep(BuiltDb.On(process.Store, build));
 
     protected async Task<T> SaveAsync<T>(T entity)
         where T : class
@@ -89,17 +87,5 @@ public abstract class ShopTests
         }
 
         return context;
-    }
-
-    private sealed class BuiltDb(DbContextOptions options, Action<ModelBuilder> build) : DbContext(options)
-    {
-        public Action<ModelBuilder> Build => build;
-
-        protected override void OnModelCreating(ModelBuilder modelBuilder) => build(modelBuilder);
-    }
-
-    private sealed class ModelKeys : Microsoft.EntityFrameworkCore.Infrastructure.IModelCacheKeyFactory
-    {
-        public object Create(DbContext context, bool designTime) => (((BuiltDb)context).Build, designTime);
     }
 }

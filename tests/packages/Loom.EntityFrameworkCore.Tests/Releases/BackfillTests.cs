@@ -1,0 +1,226 @@
+using Loom.Core.Model;
+using Loom.EntityFrameworkCore.Tests.Support;
+using Loom.TestSupport;
+using Microsoft.EntityFrameworkCore;
+using NUnit.Framework;
+
+namespace Loom.EntityFrameworkCore.Tests.Releases;
+
+/// <summary>Goal: a backfill reaches each row without a value and no other, and a named update changes each row once.</summary>
+public sealed class BackfillTests : ShopTests
+{
+    private static readonly Action<ModelBuilder> Slugged = Blog.With(model => Blog.Slugs(model));
+
+    private DbContext old;
+
+    [SetUp]
+    public async Task AddPostsAsync()
+    {
+        old = OpenModel(Blog.First);
+        await old.InsertAsync(new Post { Title = "A" }, new Post { Title = "B" }, new Author());
+    }
+
+    [Test]
+    public async Task One_deployment_adds_a_required_unique_column_and_fills_also_the_rows_of_old_servers()
+    {
+        DbContext next = OpenModel(Slugged);
+        await next.InsertAsync(new Post { Title = "C", Slug = "mine" });
+
+        await old.InsertAsync(new Post { Title = "D" }, new Post { Title = "E" });
+        await old.Set<Post>()
+            .Where(one => one.Id == 1)
+            .ExecuteUpdateAsync(set => set.SetProperty(one => one.Title, "Z"));
+        await old.Set<Post>().ExecuteUpdateAsync(set => set.SetProperty(one => one.Views, 7));
+
+        Assert.That(await next.Database.GetPendingMigrationsAsync(), Is.Not.Empty);
+        Assert.That(await SlugsAsync(next), Is.EqualTo(["z-1", "b-2", "mine", "d-4", "e-5"]));
+        Assert.That(await next.Database.GetPendingMigrationsAsync(), Is.Empty);
+    }
+
+    [Test]
+    public async Task The_advice_for_a_column_that_becomes_required_works_also_for_the_nulls_of_old_servers()
+    {
+        await old.InsertAsync(new Author { Name = "Ann" });
+        DbContext bare = OpenModel(Blog.With(model => model.Entity<Author>().Property(one => one.Name).IsRequired()));
+        Assert.That(
+            (await FailureOfAsync(() => bare.Database.MigrateAsync())).Message,
+            Does.Contain("HasBackfill(e => e.Name, e => ...)")
+        );
+
+        DbContext next = OpenModel(
+            Blog.With(model =>
+                model.Entity<Author>().HasBackfill(e => e.Name, e => "nobody").Property(one => one.Name).IsRequired()
+            )
+        );
+        await next.Database.MigrateAsync();
+        await OpenModel(Blog.With(_ => { })).InsertAsync(new Author());
+
+        Assert.That(
+            await next.Set<Author>().Select(one => one.Name).ToListAsync(),
+            Is.EqualTo(["nobody", "Ann", "nobody"])
+        );
+    }
+
+    [Test]
+    public async Task The_advice_for_another_type_works()
+    {
+        DbContext bare = OpenModel(
+            Blog.With(model => model.Entity<Post>().Property(one => one.Views).HasConversion<short>())
+        );
+        await old.Set<Post>().ExecuteUpdateAsync(set => set.SetProperty(one => one.Views, one => 10 * one.Id));
+        Assert.That(
+            (await FailureOfAsync(() => bare.Database.MigrateAsync())).Message,
+            Does.Contain("Property<Int32>(\"OldViews\").HasColumnName(\"Views\")")
+                .And.Contain("HasBackfill(e => e.Views")
+        );
+
+        DbContext next = OpenModel(
+            Blog.With(model =>
+            {
+                model.Entity<Post>().Property<int>("OldViews").HasColumnName("Views");
+                model.Entity<Post>().Property(one => one.Views).HasConversion<short>().HasColumnName("Views2");
+                model.Entity<Post>().HasBackfill(e => e.Views, e => EF.Property<int>(e, "OldViews"));
+            })
+        );
+
+        Assert.That(await next.Set<Post>().Select(one => one.Views).ToListAsync(), Is.EqualTo([10, 20]));
+    }
+
+    [Test]
+    public async Task A_backfill_gives_a_new_required_foreign_key_and_a_generated_column_their_values()
+    {
+        DbContext next = OpenModel(
+            Blog.With(model =>
+            {
+                model.Entity<Post>().HasBackfill(e => EF.Property<int>(e, "EditorId"), e => 1);
+                model.Entity<Post>().HasOne<Author>().WithMany().HasForeignKey("EditorId");
+                model.Entity<Post>().HasBackfill(e => EF.Property<Guid>(e, "Token"), e => Guid.NewGuid());
+                model.Entity<Post>().Property<Guid>("Token").HasDefaultValueSql("newid()");
+            })
+        );
+        await next.Database.MigrateAsync();
+        await old.InsertAsync(new Post());
+
+        Assert.That(
+            await next.Set<Post>()
+                .Where(e => EF.Property<int>(e, "EditorId") == 1)
+                .Select(e => EF.Property<Guid>(e, "Token"))
+                .Distinct()
+                .CountAsync(),
+            Is.EqualTo(3)
+        );
+    }
+
+    [Test]
+    public async Task A_backfill_that_breaks_a_rule_stops_the_start_and_its_correction_goes_on()
+    {
+        DbContext wrong = OpenModel(Blog.With(model => Blog.Slugs(model).HasBackfill(e => e.Slug, e => "same")));
+
+        Assert.That(
+            (await FailureOfAsync(() => wrong.Database.MigrateAsync())).Message,
+            Does.StartWith("23505").And.Contain("backfill of Post.Slug")
+        );
+        Assert.That(await SlugsAsync(OpenModel(Slugged)), Is.EqualTo(["a-1", "b-2"]));
+    }
+
+    [Test]
+    public async Task A_release_without_the_line_keeps_the_values_and_drops_the_indexes_of_the_backfill()
+    {
+        await OpenModel(Slugged).Database.MigrateAsync();
+        DbContext later = OpenModel(Blog.With(model => model.Entity<Post>().Property(one => one.Slug)));
+        await later.Database.MigrateAsync();
+        await old.Set<Post>().ExecuteUpdateAsync(set => set.SetProperty(one => one.Title, "new"));
+
+        Assert.That(await SlugsAsync(later), Is.EqualTo(["a-1", "b-2"]));
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await Test.AdvanceAsync(TimeSpan.FromMinutes(1));
+                await SlugsAsync(later);
+                return StoredIndex
+                    .ReadAll(Store.Range(StoredIndex.Query(new MapKeys("db/Post").Records)))
+                    .All(one => one.Name != "Slug_unfilled");
+            },
+            "the index is dropped"
+        );
+    }
+
+    [Test]
+    public async Task A_named_update_runs_once_and_belongs_to_one_query()
+    {
+        DbContext db = old;
+        for (int start = 0; start < 2; start++)
+        {
+            // sample: efcore-named-update
+            int changed = await db.Set<Post>()
+                .Where(post => post.Title != "B")
+                .ExecuteUpdateInStepsAsync("bonus-2027", set =>
+                    set.SetProperty(post => post.Views, post => post.Views + 100)
+                );
+            // end
+
+            Assert.That(changed, Is.EqualTo(1));
+        }
+
+        Assert.That(await db.Set<Post>().Select(one => one.Views).ToListAsync(), Is.EqualTo([100, 0]));
+        string title = "A";
+        await Assert.ThatAsync(
+            () =>
+                db.Set<Post>()
+                    .Where(one => one.Title != title)
+                    .ExecuteUpdateInStepsAsync("bonus-2027", set => set.SetProperty(one => one.Views, 1)),
+            Throws.InvalidOperationException.With.Message.Contain("another filter")
+        );
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_named_update_goes_on_behind_its_last_step()
+    {
+        await old.InsertAsync([
+            .. Enumerable.Range(3, 2498).Select(id => new Post { Views = id == 2200 ? int.MaxValue : 0 }),
+        ]);
+
+        Assert.That((await FailureOfAsync(RaiseAsync)).Message, Does.Contain("after 2,000 rows"));
+        await old.Set<Post>()
+            .Where(one => one.Id == 2200)
+            .ExecuteUpdateAsync(set => set.SetProperty(one => one.Views, 0));
+
+        Assert.That(await RaiseAsync(), Is.EqualTo(2500));
+        Assert.That(await old.Set<Post>().CountAsync(one => one.Views == 1), Is.EqualTo(2500));
+
+        Task<int> RaiseAsync() =>
+            OpenModel(Test.StartProcess(), Blog.First)
+                .Set<Post>()
+                .ExecuteUpdateInStepsAsync("raise", set => set.SetProperty(one => one.Views, one => one.Views + 1));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_step_whose_response_is_lost_is_not_applied_twice()
+    {
+        await using Testing.LoomTestCluster cluster = new();
+        await using DbContext east = BuiltDb.On(cluster["east"], Blog.First);
+        await using DbContext west = BuiltDb.On(cluster["west"], Blog.First);
+        await east.InsertAsync([.. Enumerable.Range(0, 1500).Select(_ => new Post())]);
+        await west.Database.MigrateAsync();
+
+        cluster.CutDuringNextWrite("east");
+        Task<int> cut = RaiseAsync(east);
+        await Wait.UntilAsync(
+            () => cluster["west"].Range(new MapKeys("db/Post").Updates).TotalCount == 1,
+            () => "no step was applied"
+        );
+        cluster.Heal();
+
+        Assert.That(await Task.WhenAll(cut, RaiseAsync(west)), Is.All.EqualTo(1500));
+        Assert.That(await west.Set<Post>().CountAsync(one => one.Views == 1), Is.EqualTo(1500));
+
+        static Task<int> RaiseAsync(DbContext db) =>
+            db.Set<Post>()
+                .ExecuteUpdateInStepsAsync("raise", set => set.SetProperty(one => one.Views, one => one.Views + 1));
+    }
+
+    private static Task<List<string>> SlugsAsync(DbContext db) =>
+        db.Set<Post>().OrderBy(one => one.Id).Select(one => one.Slug).ToListAsync();
+}
