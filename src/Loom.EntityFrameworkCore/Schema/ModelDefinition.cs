@@ -135,6 +135,11 @@ internal sealed class ModelDefinition
     private async Task DefineAsync(TableDefinition[] changed)
     {
         HashSet<string> concerned = [.. changed.SelectMany(one => one.WithParents)];
+        foreach (TableDefinition table in changed)
+        {
+            await table.StoreFormerDefaultsAsync().ConfigureAwait(false);
+        }
+
         string[][] duplicates = await Task.WhenAll(changed.Select(one => one.BuildIndexesAsync()))
             .ConfigureAwait(false);
         if (Array.Exists(duplicates, reasons => reasons.Length > 0))

@@ -19,7 +19,11 @@ internal sealed class TableChange(Table table, string context, MapShape stored)
             .AllOf(table)
             .Concat(LostSubclasses)
             .ExceptBy(stored.Table!.Checked ?? [], rule => rule.Name)
-            .Concat(ChangedDefaults.Select(RowRule.IsStored));
+            .Concat(ChangedDefaults.Except(FormerDefaults).Select(RowRule.IsStored));
+
+    /// <summary>The columns that get another default, and can hold the former one. A required column cannot hold a null.</summary>
+    public IEnumerable<TableColumn> FormerDefaults =>
+        ChangedDefaults.Where(column => column.IsNullable || known[column.Name].Default != "null");
 
     /// <summary>The rules that no row is of a class which the model has removed.</summary>
     /// <remarks>
@@ -155,7 +159,12 @@ internal sealed class TableChange(Table table, string context, MapShape stored)
             );
             if (!Reads(form, forms) || (column.IsJson && !forms.Contains(form)))
             {
-                yield return $"The column {column} is stored as {forms[^1]}, and the model has {form}. Keep that column under another property, as in Property<{rows.Types[known[column.Name].Type!.Value].Forms[^1]}>(\"Old{column.Name}\").HasColumnName(\"{column.Name}\"). Then give this property a new column with HasColumnName, and fill that with {RowRule.BackfillOf(column)}. If the stored type can hold each value, you can keep it with HasConversion instead.";
+                string former = rows.Types[known[column.Name].Type!.Value].Forms[^1];
+                string advice =
+                    !column.IsJson && Holds(forms[^1], form)
+                        ? $"The stored type can hold each value, so keep it with HasConversion<{former}>() on the property."
+                        : $"Keep that column under another property, as in Property<{former}>(\"Old{column.Name}\").HasColumnName(\"{column.Name}\"). Then give this property a new column with HasColumnName, and fill that with {RowRule.BackfillOf(column)}. If the stored type can hold each value, you can keep it with HasConversion instead.";
+                yield return $"The column {column} is stored as {forms[^1]}, and the model has {form}. {advice}";
             }
         }
     }

@@ -152,6 +152,12 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
         return broken;
     }
 
+    /// <summary>Keeps the values of the rows that lack a column whose default the model changes.</summary>
+    public Task StoreFormerDefaultsAsync() =>
+        hasRows && Exists && Change?.FormerDefaults.Select(one => one.Name).ToArray() is [_, ..] columns
+            ? FormerDefaults.StoreAsync(database, table.Name, stored!, columns, limits)
+            : Task.CompletedTask;
+
     /// <summary>Defines the missing indexes, and waits for the unique ones. It returns why the rows do not fit those.</summary>
     public async Task<string[]> BuildIndexesAsync()
     {

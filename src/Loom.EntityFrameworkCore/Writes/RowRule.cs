@@ -35,9 +35,9 @@ internal sealed partial record RowRule(string Name, TableColumn[] Columns, Func<
     /// <summary>Whether a writer that does not know its columns can break it.</summary>
     public bool BindsNewColumns { get; private init; }
 
-    /// <summary>Returns the rule under which a column may get another default.</summary>
+    /// <summary>Returns the rule under which a column that old rows read as null may become required.</summary>
     public static RowRule IsStored(TableColumn column) =>
-        new($"{column.Name} is stored in each row before its default or its nullability changes", [column], (row, _) =>
+        new($"{column.Name} is required, also in the rows that are older than it", [column], (row, _) =>
             row.Has(column)
         )
         {

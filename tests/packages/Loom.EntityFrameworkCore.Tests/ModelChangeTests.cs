@@ -112,6 +112,7 @@ public sealed class ModelChangeTests : ShopTests
     }
 
     [Test]
+    [Category(TestSupport.Tier.Slow)]
     public async Task A_column_becomes_required_whenever_no_row_lacks_it()
     {
         await AddAsync(OpenModel(model => model.Entity<Product>()), new Product());

@@ -95,18 +95,49 @@ public sealed class SchemaTests : ShopTests
         Assert.That(await Notes(next).Select(one => (int)one["Stars"]!).ToListAsync(), Is.EqualTo([5, 3, 3]));
         Assert.That(await Notes(next).CountAsync(one => (int)one["Stars"]! == 3), Is.EqualTo(2));
         DbContext otherDefault = Release(note => Titled(note).Property<int>("Stars").HasDefaultValue(4));
+        Assert.That(await Notes(otherDefault).SumAsync(one => (int)one["Stars"]!), Is.EqualTo(11));
+    }
+
+    [Test]
+    public async Task A_later_column_keeps_its_values_when_it_becomes_optional_and_needs_a_backfill_to_become_required()
+    {
+        await Release(note => Sized<int, int?>(note)).Database.MigrateAsync();
+
+        DbContext optional = Release(note => Sized<int?, int?>(note));
+        Assert.That(await Notes(optional).CountAsync(one => (int?)one["Width"] == 0), Is.EqualTo(3));
         Assert.That(
-            (await FailureOfAsync(() => otherDefault.Database.MigrateAsync())).Message,
-            Does.Contain("2 rows of Notes").And.Contain("HasBackfill(e => EF.Property<Int32>(e, \"Stars\")")
+            (await FailureOfAsync(() => Release(note => Sized<int?, int>(note)).Database.MigrateAsync())).Message,
+            Does.Contain("3 rows of Notes").And.Contain("HasBackfill(e => EF.Property<Int32>(e, \"Height\")")
         );
         DbContext advised = OpenModel(model =>
         {
             EntityTypeBuilder<Bag> note = model.SharedTypeEntity<Bag>("Notes");
-            Titled(note).Property<int>("Id");
-            note.Property<int>("Stars").HasDefaultValue(4);
-            note.HasBackfill(e => EF.Property<int>(e, "Stars"), e => 3);
+            note.Property<int>("Id");
+            Sized<int?, int>(note);
+            note.HasBackfill(e => EF.Property<int>(e, "Height"), e => 2);
         });
-        Assert.That(await Notes(advised).SumAsync(one => (int)one["Stars"]!), Is.EqualTo(11));
+        Assert.That(await Notes(advised).SumAsync(one => (int)one["Height"]!), Is.EqualTo(6));
+
+        static void Sized<TWidth, THeight>(EntityTypeBuilder note)
+        {
+            Titled(note).Property<TWidth>("Width");
+            note.Property<THeight>("Height");
+        }
+    }
+
+    [Test]
+    public async Task The_advice_for_a_smaller_integer_works()
+    {
+        await Release(note => Titled(note).Property<long>("Size").HasDefaultValue(7L)).Database.MigrateAsync();
+
+        Assert.That(
+            (
+                await FailureOfAsync(() => Release(note => Titled(note).Property<int>("Size")).Database.MigrateAsync())
+            ).Message,
+            Does.Contain("HasConversion<Int64>()")
+        );
+        DbContext advised = Release(note => Titled(note).Property<int>("Size").HasConversion<long>());
+        Assert.That(await Notes(advised).Select(one => (int)one["Size"]!).ToListAsync(), Is.EqualTo([7, 7, 7]));
     }
 
     [Test]

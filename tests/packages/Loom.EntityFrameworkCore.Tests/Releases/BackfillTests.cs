@@ -65,7 +65,7 @@ public sealed class BackfillTests : ShopTests
     public async Task The_advice_for_another_type_works()
     {
         DbContext bare = OpenModel(
-            Blog.With(model => model.Entity<Post>().Property(one => one.Views).HasConversion<short>())
+            Blog.With(model => model.Entity<Post>().Property(one => one.Views).HasConversion<uint>())
         );
         await old.Set<Post>().ExecuteUpdateAsync(set => set.SetProperty(one => one.Views, one => 10 * one.Id));
         Assert.That(
@@ -78,7 +78,7 @@ public sealed class BackfillTests : ShopTests
             Blog.With(model =>
             {
                 model.Entity<Post>().Property<int>("OldViews").HasColumnName("Views");
-                model.Entity<Post>().Property(one => one.Views).HasConversion<short>().HasColumnName("Views2");
+                model.Entity<Post>().Property(one => one.Views).HasConversion<uint>().HasColumnName("Views2");
                 model.Entity<Post>().HasBackfill(e => e.Views, e => EF.Property<int>(e, "OldViews"));
             })
         );
