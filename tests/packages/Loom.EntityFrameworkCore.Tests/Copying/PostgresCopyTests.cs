@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Loom.EntityFrameworkCore.Tests.Differential;
 using Loom.Testing;
 using Loom.TestSupport;
@@ -61,6 +62,67 @@ public sealed class PostgresCopyTests
                 .OrderBy(one => one.Id)
                 .Select(one => EF.Property<uint>(one, "Version"))
                 .ToListAsync();
+    }
+
+    [Test]
+    public async Task Types_that_only_PostgreSQL_has_move_into_Loom_and_back_after_a_cancellation()
+    {
+        await using LoomTestStore test = new();
+        await using Catalog first = Catalog.OnPostgres(NewConnection());
+        await using Catalog loom = new(new DbContextOptionsBuilder().UseLoom(test.Store).Options);
+        await using Catalog second = Catalog.OnPostgres(NewConnection());
+        await first.Database.EnsureCreatedAsync();
+        await second.Database.EnsureCreatedAsync();
+        using JsonDocument extra = JsonDocument.Parse("""{"b": [1.5], "a": null}""");
+        first.AddRange(Enumerable.Range(0, 1100).Select(NewItem));
+        await first.SaveChangesAsync();
+
+        LoomCopyResult inward = await first.CopyToAsync(loom);
+        using CancellationTokenSource stop = new();
+        Assert.That(
+            () => loom.CopyToAsync(second, new AtEachStep(_ => stop.Cancel()), stop.Token),
+            Throws.InstanceOf<OperationCanceledException>()
+        );
+        Assert.That(await second.Items.CountAsync(), Is.EqualTo(1000));
+        LoomCopyResult outward = await loom.CopyToAsync(second);
+
+        string[] expected = await DumpAsync(first);
+        Assert.That(await DumpAsync(loom), Is.EqualTo(expected));
+        Assert.That(await DumpAsync(second), Is.EqualTo(expected));
+        Assert.That(
+            inward.Warnings.Concat(outward.Warnings).Select(warning => warning.Split(',')[0]),
+            Is.EquivalentTo([
+                "The table store.Event was not copied",
+                "The column store.Items.Search was not copied",
+                "The column Items.Twice was not copied",
+            ])
+        );
+
+        Catalog.Item NewItem(int number) =>
+            new()
+            {
+                Tenant = number % 2,
+                Code = new($"c{number}"),
+                Replaces = number < 2 ? null : new($"c{number - 2}"),
+                Country = "no",
+                Color = Catalog.Color.DarkBlue,
+                Colors = [Catalog.Color.DarkBlue, Catalog.Color.Red],
+                Sizes = [1, null],
+                Serial = ulong.MaxValue,
+                Grade = 'A',
+                Weight = 0.1f,
+                Day = new(2026, 1, 2),
+                Local = new(2026, 1, 2, 3, 4, 5, 678),
+                Extra = extra,
+                Box = number == 0 ? null : new() { Color = Catalog.Color.DarkBlue },
+            };
+
+        static async Task<string[]> DumpAsync(Catalog catalog) =>
+            [
+                .. (await catalog.Items.AsNoTracking().ToListAsync())
+                    .Select(item => JsonSerializer.Serialize(item))
+                    .Order(StringComparer.Ordinal),
+            ];
     }
 
     [Test]
