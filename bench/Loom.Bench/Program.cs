@@ -3,6 +3,7 @@ using System.Globalization;
 using Loom.Bench.Bank;
 using Loom.Bench.Baseline;
 using Loom.Bench.Cluster;
+using Loom.Bench.EfCore;
 using Loom.Bench.Embedded;
 using Loom.Bench.Fleet;
 using Loom.Bench.Jobs;
@@ -39,6 +40,8 @@ internal static class Program
                 return await Failover.PauseNode.RunAsync(rest);
             case [BankNode.Role, .. var rest]:
                 return await BankNode.RunAsync(rest);
+            case [ShopNode.Role, .. string[] rest]:
+                return await ShopNode.RunAsync(rest);
             case ["dotnext-node", .. var rest]:
                 return await StockNode.RunAsync(rest);
             case [Micro.BulkUpdate.Role, string directory, string call, string records, string indexes]:
@@ -78,6 +81,7 @@ internal static class Program
                     "loom-bench-" + Environment.ProcessId.ToString(CultureInfo.InvariantCulture)
                 ),
         };
+        EfCoreCommands efCore = new(commandLine, output, root);
         return new RootCommand("Loom's benchmarks: ratios against peers, interleaved in one run.")
         {
             Node,
@@ -145,6 +149,8 @@ internal static class Program
             ),
             JobsCommand.Create(commandLine, output, root),
             BankCommand.Create(commandLine, output, root),
+            efCore.Cpu(),
+            efCore.Freshness(),
         };
     }
 

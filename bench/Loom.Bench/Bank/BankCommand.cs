@@ -96,7 +96,7 @@ internal static class BankCommand
             commandLine
         );
 
-    private static Option<string[]> Choice(string name, string[] all, string description) =>
+    public static Option<string[]> Choice(string name, string[] all, string description) =>
         new Option<string[]>(name)
         {
             Description = description,
@@ -104,7 +104,7 @@ internal static class BankCommand
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong(all);
 
-    private static Option<int> Number(string name, int byDefault, int minimum, string description)
+    public static Option<int> Number(string name, int byDefault, int minimum, string description)
     {
         Option<int> option = new(name) { Description = description, DefaultValueFactory = _ => byDefault };
         option.Validators.Add(result =>

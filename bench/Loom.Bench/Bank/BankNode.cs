@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Loom.Bench.Cluster;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -9,15 +8,14 @@ using Npgsql;
 namespace Loom.Bench.Bank;
 
 /// <summary>
-/// The application's process. Each system has its own, so that its CPU and its allocations are counted alone. One line
-/// comes in, and one goes out: the response as JSON, or <see cref="Failed"/> and the reason.
+/// The application's process. Each system has its own, so that its CPU and its allocations are counted alone. It answers
+/// <see cref="NodeCommands"/>.
 /// </summary>
 /// <param name="openBank">Returns the bank in the map or table of a name.</param>
 /// <param name="member">The embedded member, or null if the process is a client.</param>
 internal sealed class BankNode(Func<string, IBank> openBank, ILoomReplica? member = null)
 {
     public const string Role = "bank-node";
-    public const string Failed = "failed: ";
 
     private BankCallers? callers;
 
@@ -85,26 +83,10 @@ internal sealed class BankNode(Func<string, IBank> openBank, ILoomReplica? membe
 
     private async Task<int> ServeAsync()
     {
-        Console.WriteLine("started");
-
-        // Reading the console blocks a thread, and the callers need those of the pool.
-        while (await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } line)
-        {
-            try
-            {
-                Console.WriteLine(line == "leader" ? Leads() : JsonSerializer.Serialize(await DoAsync(line)));
-            }
-            catch (Exception exception)
-            {
-                Console.WriteLine(Failed + exception.ToString().ReplaceLineEndings(" "));
-            }
-        }
-
+        await NodeCommands.ServeAsync(member, DoAsync);
         await CloseBankAsync();
         return 0;
     }
-
-    private string Leads() => member?.Status.Raft.Role == ReplicaRole.Leader ? "yes" : "no";
 
     private async Task<object> DoAsync(string line)
     {
@@ -124,27 +106,10 @@ internal sealed class BankNode(Func<string, IBank> openBank, ILoomReplica? membe
                 );
             case ["sum"]:
                 return await Callers.Bank.SumAsync();
-            case ["transfer-leadership", var datacenter]:
-                return await TryTransferLeadershipAsync(datacenter);
             default:
                 throw new InvalidOperationException($"The command '{line}' is unknown.");
         }
     }
 
     private ValueTask CloseBankAsync() => callers?.Bank.DisposeAsync() ?? ValueTask.CompletedTask;
-
-    private async Task<bool> TryTransferLeadershipAsync(string datacenter)
-    {
-        try
-        {
-            MemberId target = member!.Status.Configuration.Members.Single(one => one.Datacenter == datacenter).Id;
-            await member.Cluster.TransferLeadershipAsync(target);
-            return true;
-        }
-        catch (LoomException)
-        {
-            // The target may still be catching up. The parent process asks again.
-            return false;
-        }
-    }
 }

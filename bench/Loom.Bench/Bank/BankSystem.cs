@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Loom.Bench.Cluster;
 using static System.FormattableString;
 
@@ -7,9 +6,6 @@ namespace Loom.Bench.Bank;
 /// <summary>Three servers, and the processes of <see cref="BankNode"/> that call them.</summary>
 internal abstract class BankSystem : IAsyncDisposable
 {
-    /// <summary>The longest wait for a command beyond its own duration. Loading a large bank takes minutes.</summary>
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(15);
-
     private int banks;
     private long expectedSum;
 
@@ -58,27 +54,11 @@ internal abstract class BankSystem : IAsyncDisposable
     /// <summary>Moves the leader to where the callers expect it, in a system whose callers depend on that.</summary>
     protected virtual Task PlaceLeaderAsync(CancellationToken token) => Task.CompletedTask;
 
-    protected async Task AwaitStartAsync(ChildProcess caller, CancellationToken token)
-    {
-        if (await caller.ReadLineAsync(token).WaitAsync(CommandTimeout, token) != "started")
-        {
-            throw new InvalidOperationException($"{Title}: the callers' process did not start.\n{caller.Tail()}");
-        }
-    }
+    protected Task AwaitStartAsync(ChildProcess caller, CancellationToken token) =>
+        NodeCommands.AwaitStartAsync(Title, caller, token);
 
-    protected async Task<T> CallAsync<T>(ChildProcess process, string line, TimeSpan duration, CancellationToken token)
-    {
-        process.Say(line);
-        string? response = await process.ReadLineAsync(token).WaitAsync(duration + CommandTimeout, token);
-        if (response is null || response.StartsWith(BankNode.Failed, StringComparison.Ordinal))
-        {
-            throw new InvalidOperationException(
-                $"{Title}, '{line}': {response ?? "The process ended."}\n{process.Tail()}"
-            );
-        }
-
-        return JsonSerializer.Deserialize<T>(response)!;
-    }
+    private Task<T> CallAsync<T>(ChildProcess process, string line, TimeSpan duration, CancellationToken token) =>
+        NodeCommands.CallAsync<T>(Title, process, line, duration, token);
 
     private async Task CallAllAsync(string line, CancellationToken token) =>
         await Task.WhenAll(Callers.Select(process => CallAsync<bool>(process, line, TimeSpan.Zero, token)));
@@ -98,29 +78,10 @@ internal abstract class BankSystem : IAsyncDisposable
         );
         if (workload.Writes)
         {
-            await WaitUntilIdleAsync(token);
+            await ProcessTree.WaitUntilIdleAsync(CpuSeconds, token);
         }
 
         return new Turn(results, CpuSeconds() - cpuBefore, WrittenBytes() - writtenBefore);
-    }
-
-    /// <summary>
-    /// A replica may lag behind the acknowledged writes. Its work must count for this turn, and must not slow the
-    /// next system down. After five seconds the run continues anyway.
-    /// </summary>
-    private async Task WaitUntilIdleAsync(CancellationToken token)
-    {
-        const double IdleCores = 0.15;
-        TimeSpan interval = TimeSpan.FromMilliseconds(200);
-        for (TimeSpan waited = TimeSpan.Zero; waited < TimeSpan.FromSeconds(5); waited += interval)
-        {
-            double before = CpuSeconds();
-            await Task.Delay(interval, token);
-            if (CpuSeconds() - before < IdleCores * interval.TotalSeconds)
-            {
-                return;
-            }
-        }
     }
 
     private long WrittenBytes() => Processes.Sum(process => ProcessTree.WrittenBytes(process.Id));

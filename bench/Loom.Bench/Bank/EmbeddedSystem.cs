@@ -1,5 +1,4 @@
 using Loom.Bench.Cluster;
-using Loom.Bench.Jobs;
 using Loom.Bench.Wan;
 using static System.FormattableString;
 
@@ -45,21 +44,7 @@ internal sealed class EmbeddedSystem(string root, Links? wan, string? clientUrl,
         return members.DisposeAsync();
     }
 
-    /// <summary>A preferred datacenter would get the leader too, but only after a minute.</summary>
-    protected override Task PlaceLeaderAsync(CancellationToken token) =>
-        JobLoad.UntilAsync("the transfer of leadership", () => TryPlaceLeaderAsync(token), token);
-
-    private async Task<bool> TryPlaceLeaderAsync(CancellationToken token)
-    {
-        int leader = await members.LeaderAsync(token);
-        if (leader != Links.Leader)
-        {
-            string line = $"transfer-leadership {LoomNodePeer.DatacenterOf(Links.Leader)}";
-            await CallAsync<bool>(members.Node(leader), line, TimeSpan.Zero, token);
-        }
-
-        return leader == Links.Leader;
-    }
+    protected override Task PlaceLeaderAsync(CancellationToken token) => NodeCommands.PlaceLeaderAsync(members, token);
 
     private sealed class Members(string root, Links? wan, string? clientUrl, string? build) : ConsolePeer(root, build)
     {

@@ -45,6 +45,25 @@ internal static class ProcessTree
         }
     }
 
+    /// <summary>
+    /// A replica may lag behind the acknowledged writes. Its work must count for this turn, and must not slow the
+    /// next system down. After five seconds the run continues anyway.
+    /// </summary>
+    public static async Task WaitUntilIdleAsync(Func<double> cpuSeconds, CancellationToken token)
+    {
+        const double IdleCores = 0.15;
+        TimeSpan interval = TimeSpan.FromMilliseconds(200);
+        for (TimeSpan waited = TimeSpan.Zero; waited < TimeSpan.FromSeconds(5); waited += interval)
+        {
+            double before = cpuSeconds();
+            await Task.Delay(interval, token);
+            if (cpuSeconds() - before < IdleCores * interval.TotalSeconds)
+            {
+                return;
+            }
+        }
+    }
+
     private static IEnumerable<int> ChildrenOf(int process) =>
         File.ReadAllText($"/proc/{process}/task/{process}/children")
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)

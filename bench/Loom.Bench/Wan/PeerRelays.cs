@@ -20,7 +20,10 @@ internal sealed class PeerRelays(Links links) : IDisposable
     /// <summary>Where the other members reach each member.</summary>
     public int[] Ports => [.. listeners.Select(listener => ((IPEndPoint)listener.LocalEndpoint).Port)];
 
-    public void Forward(int member, int port) => _ = AcceptAsync(member, port);
+    /// <param name="member">The member whose port of <see cref="Ports"/> is forwarded.</param>
+    /// <param name="port">The port on which it listens.</param>
+    /// <param name="origin">The member in whose datacenter the callers are, if they do not name themselves as etcd does.</param>
+    public void Forward(int member, int port, int? origin = null) => _ = AcceptAsync(member, port, origin);
 
     public void Dispose() => Array.ForEach(listeners, listener => listener.Dispose());
 
@@ -31,21 +34,22 @@ internal sealed class PeerRelays(Links links) : IDisposable
         return listener;
     }
 
-    private async Task AcceptAsync(int member, int port)
+    private async Task AcceptAsync(int member, int port, int? origin)
     {
         while (true)
         {
-            _ = RelayAsync(await listeners[member].AcceptSocketAsync(), member, port);
+            _ = RelayAsync(await listeners[member].AcceptSocketAsync(), member, port, origin);
         }
     }
 
-    private async Task RelayAsync(Socket accepted, int member, int port)
+    private async Task RelayAsync(Socket accepted, int member, int port, int? origin)
     {
         using Socket caller = accepted;
         using Socket callee = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         caller.NoDelay = true;
         byte[] first = new byte[4096];
-        int from = CallerIn(Encoding.ASCII.GetString(first, 0, await caller.ReceiveAsync(first, SocketFlags.Peek)));
+        int from = origin
+            ?? CallerIn(Encoding.ASCII.GetString(first, 0, await caller.ReceiveAsync(first, SocketFlags.Peek)));
         TimeSpan delay = TimeSpan.FromMilliseconds(from == None ? 0 : links.Between(from, member) / 2.0);
         await callee.ConnectAsync(IPAddress.Loopback, port);
         _ = await Task.WhenAny(CopyAsync(caller, callee, delay), CopyAsync(callee, caller, delay));
