@@ -64,12 +64,14 @@ internal sealed class ModelMatch(CopyEnd source, CopyEnd target, List<string> wa
             .MinBy(type => type.Name, StringComparer.Ordinal);
     }
 
+    private static bool IsDocument(IColumn column) => column.PropertyMappings.Count == 0;
+
     private static IEnumerable<string> MembersOf(ITable table) => table.Columns.SelectMany(MembersOf);
 
     /// <summary>Returns the names of the properties that a column stores. A document stores many.</summary>
     private static IEnumerable<string> MembersOf(IColumn column) =>
         (
-            column.PropertyMappings.Count == 0 && column.JsonElement is { } document
+            IsDocument(column) && column.JsonElement is { } document
                 ? PropertiesOf(document)
                 : column.PropertyMappings.Select(one => one.Property)
         ).Select(property => $"{property.DeclaringType.Name}.{property.Name}");
@@ -125,7 +127,7 @@ internal sealed class ModelMatch(CopyEnd source, CopyEnd target, List<string> wa
                 RequireAbsent(MembersOf(column), name);
                 warnings.Add($"The column {name} was not copied, because the target's model lacks it.");
             }
-            else if (!origins.TryAdd(twin, column) || column.PropertyMappings.Any() != twin.PropertyMappings.Any())
+            else if (!origins.TryAdd(twin, column) || IsDocument(column) != IsDocument(twin))
             {
                 throw MappedDifferently(name);
             }
