@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Globalization;
 using Loom.EntityFrameworkCore.Ado;
 using Loom.EntityFrameworkCore.Model;
+using Loom.EntityFrameworkCore.Services;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -18,8 +19,6 @@ internal sealed class DatabaseCopy(CopyEnd source, CopyEnd target, IProgress<Loo
 {
     private const string StartAgain =
         "delete the target with Database.EnsureDeletedAsync() if nothing else needs its rows, and copy to a new one";
-
-    private static readonly EventId CopyIncomplete = new(30100, nameof(CopyIncomplete));
 
     private readonly List<string> warnings = [];
     private List<TableCopy> tables = [];
@@ -130,7 +129,7 @@ internal sealed class DatabaseCopy(CopyEnd source, CopyEnd target, IProgress<Loo
         }
 
         ILogger log = target.Context.GetService<IDiagnosticsLogger<DbLoggerCategory.Migrations>>().Logger;
-        warnings.ForEach(warning => log.LogWarning(CopyIncomplete, "CopyToAsync: {Warning}", warning));
+        warnings.ForEach(warning => log.LogWarning(ProviderEvents.CopyIncomplete, "CopyToAsync: {Warning}", warning));
         return new(counts, warnings);
     }
 

@@ -6,4 +6,5 @@ namespace Loom.EntityFrameworkCore.Services;
 internal static class ProviderEvents
 {
     public static readonly EventId MigrationClassesSkipped = new(30000, nameof(MigrationClassesSkipped));
+    public static readonly EventId CopyIncomplete = new(30100, nameof(CopyIncomplete));
 }
