@@ -68,6 +68,8 @@ internal static class Values
             (_, null) => 1,
             (int a, int b) => a.CompareTo(b),
             (string a, string b) => CompareText(a, b),
+            (Guid a, Guid b) => a.CompareTo(b),
+            (DateTime a, DateTime b) => a.CompareTo(b),
             (byte[] a, byte[] b) => a.AsSpan().SequenceCompareTo(b),
             _ when left.GetType() == right.GetType() => ((IComparable)left).CompareTo(right),
             _ when IsWhole(left) && IsWhole(right) => AsLong(left).CompareTo(AsLong(right)),

@@ -4,8 +4,10 @@ using Loom.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using NUnit.Framework;
 using ShopContext = Loom.EntityFrameworkCore.Tests.Support.ShopDb;
 
@@ -34,6 +36,7 @@ public sealed class GuideTests : ShopTests
         );
         // end
 
+        builder.Services.Configure<Product>(builder.Configuration.GetSection("Shop"));
         if (usesTestStore)
         {
             builder.Services.UseLoomTestStore(Test);
@@ -49,7 +52,13 @@ public sealed class GuideTests : ShopTests
                 db.SaveChanges();
             }
 
+            // sample: efcore-configuration
+            ILoomStore store = app.Services.GetRequiredService<ILoomStore>();
+            builder.Configuration.AddSettingsTable(options => options.UseLoom(store));
+            // end
+
             await app.StartAsync();
+            Assert.That(app.Services.GetRequiredService<IOptions<Product>>().Value.Stock, Is.EqualTo(1));
             await using AsyncServiceScope request = app.Services.CreateAsyncScope();
             Assert.That(
                 await request.ServiceProvider.GetRequiredService<ShopContext>().Products.CountAsync(),
@@ -110,4 +119,16 @@ public sealed class GuideTests : ShopTests
     }
 
     private sealed record SendReceipt(int OrderId);
+}
+
+/// <summary>Stands for the configuration provider of an application, which reads a table when it is added.</summary>
+file static class SettingsTable
+{
+    public static void AddSettingsTable(this IConfigurationBuilder configuration, Action<DbContextOptionsBuilder> use)
+    {
+        DbContextOptionsBuilder options = new();
+        use(options);
+        using ShopContext db = new(options.Options);
+        configuration.AddInMemoryCollection([new("Shop:Stock", $"{db.Products.Count()}")]);
+    }
 }

@@ -17,7 +17,7 @@ public sealed class ReadLeaseTests
     public async Task A_holder_sees_the_write_that_the_leader_has_just_acknowledged()
     {
         await using ServerCluster cluster = await ServerCluster.RentAsync();
-        LoomStore holder = cluster.Follower.Store;
+        ILoomReplica holder = cluster.Follower.Store;
         await cluster.Leader.Store.Cluster.ChangeSettingAsync("read-leases", "db/");
         await using ShopDb writer = ShopDb.On(cluster.Leader.Store);
         await using ShopDb reader = ShopDb.On(holder);
