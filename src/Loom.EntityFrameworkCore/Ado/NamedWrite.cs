@@ -1,5 +1,4 @@
 using System.Globalization;
-using Loom.Core.Model;
 using Loom.Core.Records;
 using Loom.Core.Runtime;
 using Loom.EntityFrameworkCore.Model;

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Storage;
 using Loom.EntityFrameworkCore.Tables;
@@ -56,19 +55,25 @@ internal sealed class Backfill(BulkWrite write)
 
     /// <summary>Returns whether the local replica has a row to fill. It reads only memory.</summary>
     /// <exception cref="LoomException">IndexNotBuilt: the index of those rows has been dropped.</exception>
-    public bool HasRows(LoomDatabase database) => database.Store.Range(First(database, 1)).KeyValues.Count > 0;
+    public bool HasRows(LoomDatabase database) =>
+        database.Store.Range(First(database, PositionRange.All, 1)).KeyValues.Count > 0;
 
     /// <summary>Fills rows until a step has found all that were left.</summary>
+    /// <param name="database">The database.</param>
+    /// <param name="limits">The limits of each step.</param>
+    /// <param name="maxBadRows">How many rows whose value breaks a rule it passes over. It throws for those at its end.</param>
     /// <returns>The number of rows that this call has filled.</returns>
-    public async Task<long> RunAsync(LoomDatabase database, CommandLimits limits)
+    public async Task<long> RunAsync(LoomDatabase database, CommandLimits limits, int maxBadRows = 0)
     {
         // The caller may be defining the model, so a table that is gone must not start that again.
         WriteSteps steps = new(new(database) { Redefine = _ => throw DbErrors.Changed() }, limits);
+        PositionRange rest = PositionRange.All;
+        LoomDbException? badRow = null;
         long filled = 0;
         for (bool hasMore = true; hasMore; )
         {
             RangeResult page = await database
-                .Store.RangeAsync(First(database, steps.MaxRows), ReadConsistency.Local, limits.Token)
+                .Store.RangeAsync(First(database, rest, steps.MaxRows), ReadConsistency.Local, limits.Token)
                 .ConfigureAwait(false);
             ReadOnlyMemory<byte>[] ids = [.. page.KeyValues.Select(pair => Unfilled.Definition!.Split(pair.Key).Id)];
             try
@@ -82,15 +87,26 @@ internal sealed class Backfill(BulkWrite write)
             }
             catch (Exception error) when ((error as LoomDbException ?? DbErrors.Translate(error)) is { } cause)
             {
-                throw Stopped(cause);
+                if (cause.SqlState is not ['2', ..] || maxBadRows == 0)
+                {
+                    throw Stopped(cause);
+                }
+
+                steps.Shrink(ids.Length);
+                if (page.KeyValues is [var only])
+                {
+                    badRow = cause;
+                    maxBadRows--;
+                    rest = rest with { Start = [.. database.PositionOf(Unfilled, only.Key).Span, 0] };
+                }
             }
         }
 
-        return filled;
+        return badRow is null ? filled : throw Stopped(badRow);
     }
 
-    private RangeQuery First(LoomDatabase database, int rows) =>
-        database.QueryOf(Unfilled, PositionRange.All) with
+    private RangeQuery First(LoomDatabase database, PositionRange range, int rows) =>
+        database.QueryOf(Unfilled, range) with
         {
             Limit = rows,
             KeysOnly = true,

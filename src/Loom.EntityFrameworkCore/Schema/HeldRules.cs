@@ -107,7 +107,11 @@ internal sealed class HeldRules(LoomDatabase database, Action onLifted)
         RenewedLease? lost = lease;
         lease = next;
         _ = next.Lost.UnsafeRegister(_ => Recovery = Task.Run(RecoverAsync, CancellationToken.None), null);
-        await (lost?.DisposeAsync() ?? default).ConfigureAwait(false);
+        if (lost is not null)
+        {
+            await lost.DisposeAsync().ConfigureAwait(false);
+        }
+
         Dictionary<string, MapShape> shapes = StoredTables.ReadShapes(database);
         if (held.Any(one => shapes.GetValueOrDefault(one.Table)?.Table!.Added?.Contains(one.Rule) != true))
         {

@@ -26,6 +26,9 @@ internal sealed class ModelUpkeep(
     ILogger log
 )
 {
+    /// <summary>A row that cannot be filled must not hold up those behind it.</summary>
+    private const int MaxBadRows = 100;
+
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
     private readonly SemaphoreSlim turn = new(1);
@@ -79,7 +82,7 @@ internal sealed class ModelUpkeep(
 
             foreach (Backfill backfill in FillsNow ? backfills : [])
             {
-                await backfill.RunAsync(database, limits).ConfigureAwait(false);
+                await backfill.RunAsync(database, limits, MaxBadRows).ConfigureAwait(false);
             }
         }
         catch (Exception error) when (error is LoomException or LoomDbException)

@@ -13,6 +13,9 @@ internal sealed class WriteSteps(DbSession session, CommandLimits limits)
     /// <summary>The max number of rows for the next step.</summary>
     public int MaxRows { get; private set; } = ReadLog.MaxSingleRows;
 
+    /// <summary>Makes the next steps smaller than one with this many rows.</summary>
+    public void Shrink(int rows) => MaxRows = Math.Max(1, rows / 4);
+
     /// <summary>Commits a step of some rows.</summary>
     /// <returns>The number of changed rows. It is null if the step was too large, and <see cref="MaxRows"/> is lower now.</returns>
     public async Task<int?> TryCommitAsync(int rows, Statement step, AddedWrites? added = null)
@@ -28,7 +31,7 @@ internal sealed class WriteSteps(DbSession session, CommandLimits limits)
                     is { SqlState: LoomSqlStates.ProgramLimitExceeded or LoomSqlStates.OutOfMemory }
             )
         {
-            MaxRows = Math.Max(1, rows / 4);
+            Shrink(rows);
             return null;
         }
     }

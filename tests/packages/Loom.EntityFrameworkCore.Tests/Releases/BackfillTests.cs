@@ -1,7 +1,9 @@
 using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Tests.Support;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.Logging;
 using NUnit.Framework;
 
 namespace Loom.EntityFrameworkCore.Tests.Releases;
@@ -124,6 +126,20 @@ public sealed class BackfillTests : ShopTests
     }
 
     [Test]
+    public async Task A_row_of_an_old_server_that_cannot_be_filled_is_logged_and_stops_no_other()
+    {
+        LinesLogger log = new();
+        using Logs logs = new(log);
+        DbContext next = OpenModel(Slugged, options => options.UseLoggerFactory(logs));
+        await next.InsertAsync(new Post { Slug = "x-4" });
+
+        await old.InsertAsync(new Post { Title = "X" }, new Post { Title = "Y" });
+
+        Assert.That(await SlugsAsync(next), Is.EqualTo(["a-1", "b-2", "x-4", "", "y-5"]));
+        Assert.That(log.Lines, Has.One.Match("backfill of Post.Slug.*IX_Post_Slug"));
+    }
+
+    [Test]
     public async Task A_release_without_the_line_keeps_the_values_and_drops_the_indexes_of_the_backfill()
     {
         await OpenModel(Slugged).Database.MigrateAsync();
@@ -223,4 +239,13 @@ public sealed class BackfillTests : ShopTests
 
     private static Task<List<string>> SlugsAsync(DbContext db) =>
         db.Set<Post>().OrderBy(one => one.Id).Select(one => one.Slug).ToListAsync();
+
+    private sealed class Logs(LinesLogger log) : ILoggerFactory
+    {
+        public ILogger CreateLogger(string categoryName) => log;
+
+        public void AddProvider(ILoggerProvider provider) { }
+
+        public void Dispose() { }
+    }
 }
