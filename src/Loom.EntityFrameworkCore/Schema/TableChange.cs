@@ -109,6 +109,16 @@ internal sealed class TableChange(Table table, string context, MapShape stored)
 
     private static string ColumnOf(string path) => path.Split('.', '[', '=')[0];
 
+    private string[] FormsOf(string column) =>
+        Array.ConvertAll(rows.Types[known[column].Type!.Value].Forms, one => one.TrimEnd('?'));
+
+    /// <summary>Returns whether a column of the model can read the values of a stored one.</summary>
+    private bool CanRead(TableColumn column, string storedColumn)
+    {
+        string form = TableShapes.FormOf(column).TrimEnd('?');
+        return column.IsJson ? FormsOf(storedColumn).Contains(form) : Reads(form, FormsOf(storedColumn));
+    }
+
     private IEnumerable<string> OfNames(Table[] extensions)
     {
         foreach (string lost in known.Keys.Except(TableShapes.NamesOf(table.Columns)).Except(table.RemovedColumns))
@@ -117,7 +127,14 @@ internal sealed class TableChange(Table table, string context, MapShape stored)
                 $"If {lost} is no longer needed, or an earlier release has removed it, say so with HasRemovedColumns(\"{lost}\") on the entity.";
             if (Added is { } added)
             {
-                yield return $"{table} loses the column {lost} and gains {added.Name}. If that is a rename, keep the stored name with HasColumnName(\"{lost}\"). If its values move to another column, keep it as a shadow property, and fill that column with HasBackfill. {declare}";
+                // A column of another type cannot take over the stored one.
+                TableColumn? heir = Array.Find(table.Columns, one =>
+                    !known.ContainsKey(one.Name) && CanRead(one, lost)
+                );
+                string rename = heir is null
+                    ? ""
+                    : $" If that is a rename, keep the stored name with HasColumnName(\"{lost}\").";
+                yield return $"{table} loses the column {lost} and gains {(heir ?? added).Name}.{rename} If its values move to another column, keep it as a shadow property, and fill that column with HasBackfill. {declare}";
             }
             else if (extensions is [var next, ..])
             {
@@ -154,10 +171,8 @@ internal sealed class TableChange(Table table, string context, MapShape stored)
         foreach (TableColumn column in table.Columns.Where(one => known.ContainsKey(one.Name)))
         {
             string form = TableShapes.FormOf(column).TrimEnd('?');
-            string[] forms = Array.ConvertAll(rows.Types[known[column.Name].Type!.Value].Forms, one =>
-                one.TrimEnd('?')
-            );
-            if (!Reads(form, forms) || (column.IsJson && !forms.Contains(form)))
+            string[] forms = FormsOf(column.Name);
+            if (!CanRead(column, column.Name))
             {
                 string former = rows.Types[known[column.Name].Type!.Value].Forms[^1];
                 string advice =

@@ -15,6 +15,7 @@ public sealed class SchemaTests : ShopTests
     private static readonly (string Advice, Action<EntityTypeBuilder> Change)[] Misfits =
     [
         ("HasColumnName(\"Title\")", note => note.Property<string>("Heading")),
+        ("gains Rank. If its values move", note => note.Property<int>("Rank")),
         ("is stored as String", note => note.Property<int?>("Title")),
         ("1 rows of Notes break the new rule that Title is required", note =>
             note.Property<string>("Title").IsRequired()
