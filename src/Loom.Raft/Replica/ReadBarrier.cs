@@ -16,10 +16,11 @@ namespace Loom.Raft.Replica;
 /// there. The leader names it only after a quorum has confirmed that it still leads (<c>LeaderReads</c>).</item>
 /// <item>It waits until this replica has applied the log up to that index.</item>
 /// </list>
-/// <para>One request for a read index is called a <i>round</i> here. All waiting reads share it, and only one round is
-/// awaited at a time. For example, read A starts round 5, and the leader notes index 900. Then a write at index 901 is
+/// <para>One request for a read index is called a <i>round</i> here. All waiting reads share it, and near the leader
+/// only one round is awaited at a time. For example, read A starts round 5, and the leader notes index 900. Then a write at index 901 is
 /// acknowledged, and read B arrives while round 5 is still unanswered. A completes once 900 is applied here. But B must
 /// see 901, so it may not use that answer, and waits for round 6.</para>
+/// <para>Far from the leader, that would make B wait for up to two round trips. So there, rounds overlap.</para>
 /// <para>Invariants:</para>
 /// <list type="bullet">
 /// <item>A response serves only the reads that arrived before its round was sent.</item>
@@ -31,6 +32,14 @@ namespace Loom.Raft.Replica;
 /// </remarks>
 internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> completions)
 {
+    /// <summary>The round trip from which rounds overlap, in ns. Below it, fewer rounds are worth a short wait.</summary>
+    private const long FarRoundTrip = 10_000_000;
+
+    private const long MinRoundSpacing = 2_000_000;
+
+    /// <summary>The max number of unanswered rounds that overlap, so that a silent leader is not flooded.</summary>
+    private const int MaxOverlappingRounds = 16;
+
     /// <summary>The reads that have their read index and wait for the applier, grouped by that index.</summary>
     private readonly Queue<(long Index, List<ReadRequest> Requests)> applying = new();
 
@@ -56,6 +65,12 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>The id of the newest request for a read index that was sent.</summary>
     private ulong newestRound;
 
+    /// <summary>The id of the newest request that has got a read index.</summary>
+    private ulong answeredRound;
+
+    /// <summary>How long a round takes with the present leader, in ns. It rises slowly, so one stall does not count.</summary>
+    private long roundTrip;
+
     /// <summary>True while the response to the newest request for a read index is awaited.</summary>
     private bool outstanding;
 
@@ -77,15 +92,17 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>How long a request for a read index may go without a response before it is retried, in ns.</summary>
     private long ResendAfter => options.ElectionTimeout / 2;
 
+    private bool MayOverlap => roundTrip >= FarRoundTrip && newestRound - answeredRound < MaxOverlappingRounds;
+
     private bool NeedsRound => gathering.Count > 0 || asked.Count > 0;
 
     /// <summary>The time at which <see cref="Sweep"/> must be called at the latest, in ns.</summary>
     public long SweepAt { get; private set; } = long.MaxValue;
 
     /// <summary>
-    /// True while a request for a read index is unanswered. A read that arrives now must wait for the next request.
+    /// True while a read that arrives now must wait until an earlier request for a read index is answered.
     /// </summary>
-    public bool IsAsking => outstanding;
+    public bool IsAsking => outstanding && !MayOverlap;
 
     /// <summary>
     /// Lets a linearizable read wait until this replica is up to date enough for it, or refuses it at once. Either way,
@@ -140,8 +157,15 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// ask.</returns>
     public ulong NextRound(long now)
     {
-        if (outstanding || !NeedsRound || now < askAt)
+        if (IsAsking || !NeedsRound || now < askAt || (outstanding && gathering.Count == 0))
         {
+            return 0;
+        }
+
+        long overlapsAt = askedAt + Math.Max(MinRoundSpacing, roundTrip / MaxOverlappingRounds);
+        if (outstanding && now < overlapsAt)
+        {
+            SweepAt = Math.Min(SweepAt, overlapsAt);
             return 0;
         }
 
@@ -178,8 +202,10 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
             return;
         }
 
+        answeredRound = Math.Clamp(response.RequestId, answeredRound, newestRound);
         if (isNewest)
         {
+            roundTrip = Math.Min(now - askedAt, (2 * roundTrip) + MinRoundSpacing);
             outstanding = false;
         }
 
@@ -267,6 +293,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     public void OnLeaderChanged(long now)
     {
         askAt = now;
+        roundTrip = 0;
         gathering.InsertRange(0, asked);
         asked.Clear();
         gathering.AddRange(leased);

@@ -7,6 +7,8 @@ namespace Loom.Raft.Tests.Replica;
 
 public sealed class ReadBarrierTests
 {
+    private const long Millisecond = 1_000_000;
+
     private readonly List<ReadCompletion> done = [];
     private ReadBarrier barrier = null!;
 
@@ -69,6 +71,41 @@ public sealed class ReadBarrierTests
     }
 
     [Test]
+    public void Far_from_the_leader_a_read_does_not_wait_for_the_round_before_it()
+    {
+        long now = AnswerRounds(5, 40 * Millisecond);
+        ReadRequest first = Ask();
+        Assert.That(barrier.NextRound(now), Is.EqualTo(6));
+        ReadRequest late = Ask();
+        Assert.That(barrier.IsAsking, Is.False, "its caller must wake the loop");
+        Assert.That(barrier.NextRound(now), Is.Zero);
+        Assert.That(barrier.SweepAt - now, Is.InRange(1, 3 * Millisecond));
+        Assert.That(barrier.NextRound(barrier.SweepAt), Is.EqualTo(7));
+
+        barrier.OnResponse(now + (40 * Millisecond), new ReadResponse(6, 10), applied: 12);
+        Assert.That(done.Single(), Is.EqualTo(new ReadCompletion(first, 0, 10)));
+        barrier.OnResponse(now + (43 * Millisecond), new ReadResponse(7, 12), applied: 12);
+        Assert.That(done[^1], Is.EqualTo(new ReadCompletion(late, 0, 12)));
+    }
+
+    [TestCase(5, 40, 16)]
+    [TestCase(1, 400, 1)]
+    [TestCase(20, 1, 1)]
+    public void A_silent_leader_gets_few_rounds(int earlierRounds, int milliseconds, int expected)
+    {
+        long now = AnswerRounds(earlierRounds, milliseconds * Millisecond);
+        int sent = 0;
+        for (int i = 0; i < 30; i++)
+        {
+            ReadRequest request = Ask();
+            sent += barrier.NextRound(now + (i * 3 * Millisecond)) == 0 ? 0 : 1;
+            barrier.Abandon(request);
+        }
+
+        Assert.That(sent, Is.EqualTo(expected));
+    }
+
+    [Test]
     public void A_silent_round_is_asked_again()
     {
         Ask();
@@ -108,6 +145,20 @@ public sealed class ReadBarrierTests
         barrier.OnApplied(9);
         Assert.That(done, Has.Count.EqualTo(5), "each exactly once");
         Assert.That(done.Select(d => d.Request), Is.Unique);
+    }
+
+    /// <summary>Lets some rounds pass one after the other, and returns the time at their end.</summary>
+    private long AnswerRounds(int count, long roundTrip)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            Ask();
+            barrier.OnResponse((i + 1) * roundTrip, new ReadResponse(barrier.NextRound(i * roundTrip), 0), 0);
+        }
+
+        barrier.Sweep(count * roundTrip, RaftErrorCode.DeadlineExceeded);
+        done.Clear();
+        return count * roundTrip;
     }
 
     private ReadRequest Ask(long deadline = 1_000_000_000_000)
