@@ -12,6 +12,8 @@ internal sealed class TableRow : IHasWeight
 {
     public const long Uncommitted = long.MaxValue;
 
+    private static readonly byte[] NoColumns = [.. "{}"u8];
+
     private readonly Table table;
     private Scalar json;
 
@@ -56,6 +58,11 @@ internal sealed class TableRow : IHasWeight
     /// <summary>Creates a row that has only some columns, for a query that reads no others.</summary>
     public static TableRow OfValues(Table table, TableColumn[] columns, ReadOnlySpan<object?> values)
     {
+        if (values.IsEmpty)
+        {
+            return new(table, default, NoColumns, 0);
+        }
+
         ArrayBufferWriter<byte> buffer = new(64);
         buffer.Write("{"u8);
         for (int i = 0; i < values.Length; i++)
