@@ -45,7 +45,9 @@ internal static class Blog
     public static EntityTypeBuilder<Post> Slugs(ModelBuilder modelBuilder)
     {
         // sample: efcore-backfill
-        modelBuilder.Entity<Post>().HasBackfill(post => post.Slug, post => post.Title.ToLower() + "-" + post.Id);
+        modelBuilder
+            .Entity<Post>()
+            .HasBackfill(post => post.Slug, post => post.Title.ToLowerInvariant() + "-" + post.Id);
         modelBuilder.Entity<Post>().HasIndex(post => post.Slug).IsUnique();
         // end
 
