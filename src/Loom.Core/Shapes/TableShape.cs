@@ -55,5 +55,5 @@ internal sealed record ReferenceShape(string Name, string[] Columns, string Pare
 /// <summary>A column with a backfill.</summary>
 /// <param name="Column">Its name.</param>
 /// <param name="Sources">The columns of the same row from which it is computed.</param>
-/// <param name="IsRequired">Whether a null counts as no value.</param>
-internal sealed record BackfillShape(string Column, string[] Sources, bool IsRequired);
+/// <param name="IsRequired">Whether a null counts as no value. The JSON leaves false out, so it needs a default.</param>
+internal sealed record BackfillShape(string Column, string[] Sources, bool IsRequired = false);

@@ -112,7 +112,8 @@ internal sealed partial record RowRule(string Name, TableColumn[] Columns, Func<
         {
             return new(name, [required], (row, _) => row[required] is not null || !row.Has(required))
             {
-                Advice = $"Give them a value with {BackfillOf(required)}",
+                Advice =
+                    $"Give them a value with {BackfillOf(required)}. If this is a rollback, correct them with the later release first",
             };
         }
 

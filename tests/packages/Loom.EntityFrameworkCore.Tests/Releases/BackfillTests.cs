@@ -64,6 +64,27 @@ public sealed class BackfillTests : ShopTests
     }
 
     [Test]
+    public async Task A_backfill_of_an_optional_column_may_give_null_and_keeps_the_nulls_of_its_own_release()
+    {
+        DbContext next = OpenModel(
+            Blog.With(model =>
+                model
+                    .Entity<Post>()
+                    .HasBackfill(e => EF.Property<string?>(e, "Note"), e => e.Title == "B" ? null : e.Title)
+            )
+        );
+        await next.InsertAsync(new Post { Title = "C" });
+
+        await old.InsertAsync(new Post { Title = "D" });
+
+        Assert.That(
+            await next.Set<Post>().Select(e => EF.Property<string?>(e, "Note")).ToListAsync(),
+            Is.EqualTo(["A", null, null, "D"])
+        );
+        Assert.That(await next.Database.GetPendingMigrationsAsync(), Is.Empty);
+    }
+
+    [Test]
     public async Task The_advice_for_another_type_works()
     {
         DbContext bare = OpenModel(
