@@ -48,7 +48,7 @@ internal sealed class RowReader(Plan plan, RowBatches batches, List<object?[]> b
             // The application may change an array, and several rows may share it.
             byte[] bytes => (T)bytes.Clone(),
             T same => same,
-            null => throw new InvalidOperationException("Nullable object must have a value."),
+            null => throw UnexpectedNull(plan.RequiredColumns[ordinal]),
             var other => (T)Cast(other, typeof(T)),
         };
 
@@ -118,6 +118,13 @@ internal sealed class RowReader(Plan plan, RowBatches batches, List<object?[]> b
         part.CopyTo(buffer.AsSpan(offset));
         return part.Length;
     }
+
+    private static InvalidOperationException UnexpectedNull(string? column) =>
+        new(
+            column is null
+                ? "Nullable object must have a value."
+                : $"The column {column} is null in a row, and this model requires it. A release in which it is optional has probably written that row. Finish the deployment of that release, or give the row a value."
+        );
 
     private static object Cast(object value, Type type)
     {

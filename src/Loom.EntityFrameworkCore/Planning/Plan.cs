@@ -56,6 +56,12 @@ internal sealed class Plan
             context.Text
             + string.Concat(missing.Select(one => $"{Environment.NewLine}-- To read fewer rows, add: {one.Text}"));
         Names = [.. select.Projection.Select(one => one.Alias)];
+        RequiredColumns =
+        [
+            .. select.Projection.Select(one =>
+                one.Expression is ColumnExpression { IsNullable: false } column ? column.Name : null
+            ),
+        ];
         Types =
         [
             .. select.Projection.Select(one =>
@@ -96,6 +102,9 @@ internal sealed class Plan
     public string[] Names { get; }
 
     public Type[] Types { get; }
+
+    /// <summary>For each column of a query, the name of the required column that it reads, or null.</summary>
+    public string?[] RequiredColumns { get; }
 
     /// <summary>The table that it changes, or null for a query.</summary>
     public Table? Target { get; }

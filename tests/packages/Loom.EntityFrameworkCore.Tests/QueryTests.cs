@@ -117,6 +117,21 @@ public sealed class QueryTests : ShopTests
         );
     }
 
+    [Test]
+    public async Task A_null_that_another_release_has_written_is_named_by_its_column()
+    {
+        DbContext old = OpenModel(model => model.Entity<Product>());
+        await old.Database.MigrateAsync();
+        DbContext later = OpenModel(model => model.Entity<Product>().Property(one => one.Name).IsRequired(false));
+        later.Add(new Product { Name = null! });
+        await later.SaveChangesAsync();
+
+        await Assert.ThatAsync(
+            () => old.Set<Product>().ToListAsync(),
+            Throws.InvalidOperationException.With.Message.StartsWith("The column Name is null")
+        );
+    }
+
     [TestCase("null")]
     [TestCase("""{ "a": [1, 2.50, "é"], /* why */ }""")]
     public async Task A_JSON_document_comes_back_as_it_was_written(string text)
