@@ -60,7 +60,8 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
         {
             Part next = movable > 1 ? parts.Take(movable).MaxBy(ScoreOf)! : parts[0];
             parts.Remove(next);
-            bool startsWithScan = slots.Count == 0 && movable > 1 && ScoreOf(next).Index < IndexAdvice.LeastUsefulScore;
+            bool startsWithScan =
+                slots.Count == 0 && movable > 1 && ScoreOf(next).Index < MissingIndexes.LeastUsefulScore;
             rows = Join(rows, next, [.. slots], slots.Count == 0 && !hasRightJoin ? order : null);
             if (startsWithScan && otherStart is not null)
             {
@@ -126,7 +127,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
     private ReadAdvice? AdviceFor(Part part)
     {
         TableBounds conditions = new(scope.Context, part.Table.Alias, ReadyWith(part));
-        return IndexAdvice.For(
+        return MissingIndexes.For(
             IndexChoice.Best(part.Table.Table!, conditions, orderedBy: null),
             conditions,
             orderedBy: null

@@ -71,7 +71,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
         }
 
         Context.ReadsOneRow.Add(choice is { IsSingle: true, Index.IsKey: true });
-        table.Read!.Advice = IndexAdvice.For(choice, conditions, scope.Select.Limit is null ? null : orderedBy);
+        table.Read!.Advice = MissingIndexes.For(choice, conditions, scope.Select.Limit is null ? null : orderedBy);
         table.Read.OnlyKey = choice is { IsSingle: true, Index.IsKey: true } ? KeyFromArguments(choice) : null;
         bool isJoined = conditions.Equalities.Any(DependsOnOuterRow);
         bool usesOuterRow = choice.Equal.Concat(choice.Next).Any(DependsOnOuterRow);
@@ -91,7 +91,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
         ScansKey = choice is { Index.IsKey: true, IsSingle: false };
         Context.Explain(scope, Describe(choice) + (repeats ? ", for each outer row" : ""));
         Seek seek = SeekOf(choice);
-        Context.HasScan |= choice.Score < IndexAdvice.LeastUsefulScore && !choice.IsSorted;
+        Context.HasScan |= choice.Score < MissingIndexes.LeastUsefulScore && !choice.IsSorted;
         if (!repeats || choice is not { Equal: [_, ..], Next: [] } || (choice.IsSorted && !choice.IsSingle))
         {
             return seek.Rows;

@@ -54,9 +54,11 @@ internal sealed class Backfill(BulkWrite write)
         column.Backfill is not null && (!row.Has(column) || (!column.IsNullable && row[column] is null));
 
     /// <summary>Returns whether the local replica has a row to fill. It reads only memory.</summary>
+    /// <param name="database">The database.</param>
+    /// <param name="revision">The revision to look at, by default the newest.</param>
     /// <exception cref="LoomException">IndexNotBuilt: the index of those rows has been dropped.</exception>
-    public bool HasRows(LoomDatabase database) =>
-        database.Store.Range(First(database, PositionRange.All, 1)).KeyValues.Count > 0;
+    public bool HasRows(LoomDatabase database, Revision revision = default) =>
+        database.Store.Range(First(database, PositionRange.All, 1) with { Revision = revision }).KeyValues.Count > 0;
 
     /// <summary>Fills rows until a step has found all that were left.</summary>
     /// <param name="database">The database.</param>

@@ -40,6 +40,9 @@ internal sealed class DatabaseSchema(LoomDatabase database)
             || (upkeep.IsDue && IsOutsideTransaction(context))
         ) && BulkWrite.Catcher is null;
 
+    /// <inheritdoc cref="ModelUpkeep.HasRowsToFill"/>
+    public bool HasRowsToFill(IModel model, Revision revision) => UpkeepOf(model)?.HasRowsToFill(revision) == true;
+
     /// <summary>Opens the store if its host has not started yet, and waits until the replica has all acknowledged writes.</summary>
     public async Task ReachClusterAsync(CancellationToken ct)
     {

@@ -45,20 +45,20 @@ internal sealed class ModelUpkeep(
 
     private bool RetiresNow => retired.Length > 0 && Now >= retireAt;
 
-    private bool FillsNow
+    private bool FillsNow => HasRowsToFill(revision: default);
+
+    /// <summary>Returns whether a revision of the local replica has rows that <see cref="RunAsync"/> would fill.</summary>
+    public bool HasRowsToFill(Revision revision)
     {
-        get
+        try
         {
-            try
-            {
-                return backfills.Length > 0 && Now >= fillAt && Array.Exists(backfills, one => one.HasRows(database));
-            }
-            catch (LoomException error)
-            {
-                // The call itself reports any other error of the store.
-                IsOutdated |= error.Code == LoomErrorCode.IndexNotBuilt;
-                return IsOutdated;
-            }
+            return backfills.Length > 0 && Now >= fillAt && backfills.Any(one => one.HasRows(database, revision));
+        }
+        catch (LoomException error)
+        {
+            // The call itself reports any other error of the store.
+            IsOutdated |= error.Code == LoomErrorCode.IndexNotBuilt;
+            return IsOutdated;
         }
     }
 

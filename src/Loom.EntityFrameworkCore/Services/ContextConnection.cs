@@ -31,6 +31,10 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
 
     private Func<CancellationToken, Task> Redefine => field ??= ct => DefineAsync(DefineMode.Create, ct);
 
+    private Func<Revision, CancellationToken, Task?> Fill =>
+        field ??= (revision, ct) =>
+            Schema.HasRowsToFill(Context.Model, revision) ? DefineAsync(DefineMode.IfUnknown, ct) : null;
+
     public override bool Open(bool errorsExpected = false)
     {
         if (Prepare())
@@ -114,6 +118,7 @@ internal sealed class ContextConnection(RelationalConnectionDependencies depende
         loom.MaxQueryBytes = options.MaxQueryBytes;
         loom.CommitTimeout = CommandTimeout;
         loom.Session.Redefine = Redefine;
+        loom.Session.Fill = Fill;
         loom.Session.Reads = Reads;
         return Schema.HasWorkFor(Context);
     }

@@ -9,12 +9,17 @@ namespace Loom.EntityFrameworkCore.Transactions;
 /// <summary>Runs the statements of one connection: in its transaction if it has one, and otherwise each in a commit of its own.</summary>
 internal sealed class DbSession(LoomDatabase database)
 {
+    private const int MaxFills = 8;
+
     public LoomDatabase Database => database;
 
     public OpenTransaction? Transaction { get; set; }
 
     /// <summary>Defines the tables of the context that uses the connection again, after one of them was deleted.</summary>
     public Func<CancellationToken, Task>? Redefine { get; set; }
+
+    /// <summary>Runs the backfills of that context if a revision has rows for them, and otherwise returns null.</summary>
+    public Func<Revision, CancellationToken, Task?>? Fill { get; set; }
 
     /// <summary>The freshness of the context that uses the connection.</summary>
     public ContextReads Reads { get; set; } = new(QueryFreshness.Latest);
@@ -38,6 +43,14 @@ internal sealed class DbSession(LoomDatabase database)
         }
 
         Revision revision = await Reads.WaitAsync(database, keys, asked, ct).ConfigureAwait(false);
+
+        // The wait may have brought rows of an old server. A steady stream of those must not hold the query up for ever.
+        for (int fills = 0; fills < MaxFills && Fill?.Invoke(revision, ct) is { } filling; fills++)
+        {
+            await filling.ConfigureAwait(false);
+            revision = database.LocalRevision;
+        }
+
         return meter => new(new(database, revision, meter), Changes.None);
     }
 

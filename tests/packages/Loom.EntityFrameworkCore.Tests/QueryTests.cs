@@ -107,10 +107,12 @@ public sealed class QueryTests : ShopTests
         await db.SaveChangesAsync();
         IQueryable<IGrouping<int, Product>> all = db.Set<Product>().GroupBy(one => 1);
 
+#pragma warning disable CA1305 // Loom runs this call, and applications write it without a culture.
         Assert.That(
             await all.Select(g => g.Max(one => EF.Property<ulong?>(one, "Snowflake").ToString())).SingleAsync(),
             Is.EqualTo($"{ulong.MaxValue}")
         );
+#pragma warning restore CA1305
         Assert.That(
             await all.Select(g => g.Select(one => Math.Abs(one.Stock)).Distinct().Count()).SingleAsync(),
             Is.EqualTo(1)

@@ -1,8 +1,10 @@
+using System.Data.Common;
 using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Tests.Support;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
 
@@ -37,6 +39,16 @@ public sealed class BackfillTests : ShopTests
         Assert.That(await next.Database.GetPendingMigrationsAsync(), Is.Not.Empty);
         Assert.That(await SlugsAsync(next), Is.EqualTo(["z-1", "b-2", "mine", "d-4", "e-5"]));
         Assert.That(await next.Database.GetPendingMigrationsAsync(), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_row_that_arrives_while_a_query_waits_for_its_barrier_is_filled_too()
+    {
+        DbContext next = OpenModel(Slugged, options =>
+            options.AddInterceptors(new BeforeQuery(() => old.InsertAsync(new Post { Title = "C" })))
+        );
+
+        Assert.That(await SlugsAsync(next), Is.EqualTo(["a-1", "b-2", "c-3"]));
     }
 
     [Test]
@@ -268,5 +280,19 @@ public sealed class BackfillTests : ShopTests
         public void AddProvider(ILoggerProvider provider) { }
 
         public void Dispose() { }
+    }
+
+    private sealed class BeforeQuery(Func<Task> act) : DbCommandInterceptor
+    {
+        public override async ValueTask<InterceptionResult<DbDataReader>> ReaderExecutingAsync(
+            DbCommand command,
+            CommandEventData eventData,
+            InterceptionResult<DbDataReader> result,
+            CancellationToken cancellationToken = default
+        )
+        {
+            await act();
+            return result;
+        }
     }
 }

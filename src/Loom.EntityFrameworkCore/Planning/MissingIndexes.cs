@@ -5,7 +5,7 @@ using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
 namespace Loom.EntityFrameworkCore.Planning;
 
 /// <summary>Finds the index that would let a statement read fewer rows of a table.</summary>
-internal static class IndexAdvice
+internal static class MissingIndexes
 {
     /// <summary>A choice with a lower <see cref="IndexChoice.Score"/> reads a large share of its table.</summary>
     public const int LeastUsefulScore = 3;
