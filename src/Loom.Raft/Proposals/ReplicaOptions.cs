@@ -139,4 +139,7 @@ internal sealed record ReplicaOptions
     /// The max bytes of forwarded proposals that have no receipt yet. Further ones wait on this member (rule P5).
     /// </summary>
     public long MaxForwardInFlightBytes { get; init; } = 4 * 1024 * 1024;
+
+    /// <summary>Whether requests for a read index overlap far from the leader (rule R1). Only the simulator turns it off.</summary>
+    public bool OverlapsReadRounds { get; init; } = true;
 }

@@ -92,7 +92,8 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>How long a request for a read index may go without a response before it is retried, in ns.</summary>
     private long ResendAfter => options.ElectionTimeout / 2;
 
-    private bool MayOverlap => roundTrip >= FarRoundTrip && newestRound - answeredRound < MaxOverlappingRounds;
+    private bool MayOverlap =>
+        options.OverlapsReadRounds && roundTrip >= FarRoundTrip && newestRound - answeredRound < MaxOverlappingRounds;
 
     private bool NeedsRound => gathering.Count > 0 || asked.Count > 0;
 

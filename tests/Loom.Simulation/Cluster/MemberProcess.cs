@@ -128,6 +128,7 @@ internal sealed class MemberProcess
                 RebootTime = cluster.Swarm.RebootTime,
                 MaxPinnedBytes = cluster.Swarm.PinnedBytes,
                 ReadLeaseIdleDurations = cluster.Swarm.ReadLeaseIdleDurations,
+                OverlapsReadRounds = Mutations.AllowsOverlappingRounds,
             },
             Core,
             Log,

@@ -19,5 +19,11 @@ internal static class Mutations
         set => active = value;
     }
 
+    /// <summary>
+    /// Whether rounds of reads overlap. They do in each run of the correct code. The seed that catches a mutation depends on
+    /// the timing of each message, and is searched without them.
+    /// </summary>
+    public static bool AllowsOverlappingRounds => Active is null;
+
     public static bool On(string name) => string.Equals(Active, name, StringComparison.Ordinal);
 }

@@ -40,6 +40,7 @@ internal sealed class SimObserver : ISimReplica
             Incarnation = random.Next() | 1,
             Seed = random.Next(),
             ClusterId = 0,
+            OverlapsReadRounds = Mutations.AllowsOverlappingRounds,
             HeartbeatInterval = cluster.Swarm.Heartbeat,
             ElectionTimeout = cluster.Swarm.ElectionTimeout,
             MaxApplyEntries = cluster.Swarm.Observers.ApplyEntries,
