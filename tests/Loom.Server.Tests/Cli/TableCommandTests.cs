@@ -139,6 +139,14 @@ internal sealed class TableCommandTests : WithTables
     }
 
     [Test]
+    public async Task A_table_with_rows_keeps_the_key_by_which_its_model_can_define_it_again()
+    {
+        await OutputAsync("drop-shape", Lines, "--yes");
+
+        Assert.That(All(), Has.One.StartsWith($"{Lines}/.table"));
+    }
+
+    [Test]
     public async Task An_erase_removes_the_history_of_rows()
     {
         // Only a member with files can erase.

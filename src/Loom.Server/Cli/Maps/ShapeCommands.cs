@@ -69,9 +69,10 @@ internal static class ShapeCommands
                 next: default,
                 onlyIfEmpty: needsConsent && state.Records == 0
             );
-            if (state.IsTable)
+            if (state is { IsTable: true, Records: 0 })
             {
-                // Without this key, an application that still has the table defines it again.
+                // Without this key, an application that still has the table defines it again. If rows are left, the key
+                // stays, because only it tells the next start that they are those of a table.
                 await map.Session.Client.WriteAsync(store =>
                     store.DeleteAsync(KeyRange.Single(map.Keys.Table), map.Token)
                 );
