@@ -30,6 +30,10 @@ internal abstract class CopyEnd(DbContext context, CancellationToken ct)
     /// <summary>Returns the names of all columns that the database has in a table.</summary>
     public abstract Task<IEnumerable<string>> StoredColumnsAsync(ITable table);
 
+    /// <summary>Returns the names of the updates of a table that the database runs only once.</summary>
+    public virtual Task<IEnumerable<string>> NamedUpdatesAsync(ITable table) =>
+        Task.FromResult<IEnumerable<string>>([]);
+
     public abstract Task<long> CountAsync(ITable table);
 
     /// <summary>Reads all rows in any order, with bounded memory.</summary>

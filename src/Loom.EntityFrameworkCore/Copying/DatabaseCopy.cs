@@ -153,6 +153,10 @@ internal sealed class DatabaseCopy(CopyEnd source, CopyEnd target, IProgress<Loo
                         $"The column {table}.{name} was not copied, because the source's model does not map it."
                     )
             );
+            warnings.AddRange(
+                from name in await source.NamedUpdatesAsync(table.Source).ConfigureAwait(false)
+                select $"The target does not know that the update '{name}' has run on {table}. Remove that call from the application, or it changes the rows again."
+            );
             work =
                 $"counting {table} in the target, whose tables Database.MigrateAsync() or EnsureCreatedAsync() must have created";
             table.EarlierRows = await target.CountAsync(table.Target).ConfigureAwait(false);

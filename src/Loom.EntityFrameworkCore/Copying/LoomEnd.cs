@@ -34,6 +34,15 @@ internal sealed class LoomEnd(DbContext context, LoomConnection connection, Canc
         from member in version.Types[0].Members ?? []
         select member.Name;
 
+    public override async Task<IEnumerable<string>> NamedUpdatesAsync(ITable table)
+    {
+        KeyRange keys = Database.MapOf(Table.Of(table)).Updates;
+        RangeResult found = await Database
+            .Store.RangeAsync(new(keys) { KeysOnly = true }, ReadConsistency.Linearizable, Token)
+            .ConfigureAwait(false);
+        return found.KeyValues.Select(pair => Encoding.UTF8.GetString(pair.Key.Span[keys.Start.Length..]));
+    }
+
     public override Task<long> CountAsync(ITable table) =>
         ReadAsync(view => view.Stored.Count(Table.Of(table).Key, PositionRange.All));
 
@@ -79,7 +88,8 @@ internal sealed class LoomEnd(DbContext context, LoomConnection connection, Canc
     public override async Task InsertAsync(IColumn[] columns, IReadOnlyList<object?[]> rows)
     {
         (Table table, TableColumn[] own) = Own(columns);
-        TableColumn[] others = [.. table.Columns.Except(own)];
+        TableColumn[] filled = [.. table.Columns.Except(own).Where(column => column.Backfill is not null)];
+        TableColumn[] others = [.. table.Columns.Except(own).Except(filled)];
         IdPool ids = new(Database, Limits);
         Dictionary<TableColumn, object?> values = [];
         List<TableRow> created = new(rows.Count);
@@ -100,7 +110,8 @@ internal sealed class LoomEnd(DbContext context, LoomConnection connection, Canc
                 };
             }
 
-            created.Add(TableRow.Create(table, values));
+            // As in the rows of an old server, a column with a backfill stays out until that fills it.
+            created.Add(TableRow.Create(table, values, without: filled));
         }
 
         await WriteAsync(created, static (workspace, row) => workspace.Insert(row, hasNewId: true))

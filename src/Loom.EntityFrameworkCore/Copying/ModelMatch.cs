@@ -140,7 +140,7 @@ internal sealed class ModelMatch(CopyEnd source, CopyEnd target, List<string> wa
         warnings.AddRange(
             from column in to.Columns
             where !origins.ContainsKey(column) && !target.Computes(column)
-            select $"The target's column {to.SchemaQualifiedName}.{column.Name} has its default, because the source's model lacks it."
+            select $"The target's column {to.SchemaQualifiedName}.{column.Name} has its default or its backfill, because the source's model lacks it."
         );
         return to.PrimaryKey!.Columns.All(origins.ContainsKey)
             ? new([

@@ -40,7 +40,7 @@ internal static class MissingIndexes
             scans
             && conditions.Equalities.Any(one => one.Own is SqlFunctionExpression { Arguments: [ColumnExpression] })
             ? new(
-                "No index serves a function of a column, such as ToLower(). Keep its result in a column of its own, and add HasIndex for that.",
+                "No index serves a function of a column, such as ToLower() or Date. Compare the column itself with a range, or keep the result in a column of its own, and add HasIndex for that.",
                 IsIndexMissing: false
             )
             : null;

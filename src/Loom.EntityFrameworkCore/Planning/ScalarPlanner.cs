@@ -5,6 +5,7 @@ using Loom.EntityFrameworkCore.Execution;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Tables;
 using Loom.EntityFrameworkCore.Translation;
+using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Query.SqlExpressions;
 using Microsoft.EntityFrameworkCore.Storage;
 
@@ -115,7 +116,7 @@ internal static class ScalarPlanner
                 run.Slots[slot] is ArrayElement element ? JsonPaths.Read(element.Json, mapping) : null,
             _ => run =>
                 run.Slots[slot] is ArrayElement element
-                    ? JsonPaths.Read(JsonPaths.Member(element.Json, name), mapping)
+                    ? JsonPaths.ReadMember(element.Json, name, mapping, isRequired: !expression.IsNullable)
                     : null,
         };
     }
@@ -238,11 +239,13 @@ internal static class ScalarPlanner
         Eval document = scope.Plan(json.Json);
         Term[] names = [.. json.Path.Select(step => new Term(TermKind.Member) { Name = step.PropertyName })];
         Eval?[] indexes = [.. json.Path.Select(step => step.ArrayIndex is null ? null : scope.Plan(step.ArrayIndex))];
+        bool endsWithName = indexes is [.., null];
+        bool isRequired = !json.IsNullable || ElementOf(json) is { IsNullable: false };
         return run =>
         {
             Scalar part = JsonPaths.Parse(document(run));
             run.Meter.Tick(part.Length >> 10);
-            for (int i = 0; i < names.Length; i++)
+            for (int i = 0; i < names.Length - (endsWithName ? 1 : 0); i++)
             {
                 part =
                     indexes[i] is not { } index ? JsonPaths.Member(part, names[i])
@@ -251,9 +254,21 @@ internal static class ScalarPlanner
                     : Scalar.Null;
             }
 
-            return JsonPaths.Read(part, json.TypeMapping!);
+            return endsWithName
+                ? JsonPaths.ReadMember(part, names[^1], json.TypeMapping!, isRequired)
+                : JsonPaths.Read(part, json.TypeMapping!);
         };
     }
+
+    /// <summary>Finds a path in the model. The expression itself counts as nullable as soon as one of its owners is optional.</summary>
+    private static IRelationalJsonElement? ElementOf(JsonScalarExpression json) =>
+        json.Path.Aggregate((json.Json as ColumnExpression)?.Column?.JsonElement, (owner, step) =>
+            owner is IRelationalJsonArray list
+                ? list.ElementType
+                : (owner as IRelationalJsonObject)?.Properties.FirstOrDefault(one =>
+                    one.PropertyName == step.PropertyName
+                )
+        );
 
     private static Eval OfRowNumber(Scope scope, RowNumberExpression number)
     {

@@ -36,7 +36,7 @@ internal sealed class Backfill(BulkWrite write)
         List<Backfill> all = [];
         foreach (DeclaredBackfill declared in DeclaredBackfill.AllOf(context.GetService<IDesignTimeModel>().Model))
         {
-            BulkWrite? write = await BulkWrite.CatchAsync(() => declared.Update(context, ct)).ConfigureAwait(false);
+            BulkWrite? write = await TranslateAsync(declared, context, ct).ConfigureAwait(false);
             all.Add(
                 write is { Setters: [{ Backfill: not null }] }
                     ? new(write)
@@ -105,6 +105,32 @@ internal sealed class Backfill(BulkWrite write)
         }
 
         return badRow is null ? filled : throw Stopped(badRow);
+    }
+
+    private static async Task<BulkWrite?> TranslateAsync(
+        DeclaredBackfill declared,
+        DbContext context,
+        CancellationToken ct
+    )
+    {
+        if (declared.FindFiltered(context.Model) is { } filtered)
+        {
+            throw new NotSupportedException(
+                $"The backfill {declared.Value} reads {filtered.DisplayName()}, which has a query filter, and a backfill applies no filters. Nothing was applied. Call IgnoreQueryFilters() in it, and write the condition that you need, as in e.Orders.AsQueryable().IgnoreQueryFilters().Count(o => !o.IsDeleted)."
+            );
+        }
+
+        try
+        {
+            return await BulkWrite.CatchAsync(() => declared.Update(context, ct)).ConfigureAwait(false);
+        }
+        catch (InvalidOperationException untranslated)
+        {
+            throw new NotSupportedException(
+                $"EF Core cannot translate the backfill {declared.Value}. Nothing was applied. Use only what ExecuteUpdate accepts. To read a parent, write a subquery in OnModelCreating, as in Set<Tool>().Where(t => t.Id == e.ToolId).Select(t => t.Price).First().",
+                untranslated
+            );
+        }
     }
 
     private RangeQuery First(LoomDatabase database, PositionRange range, int rows) =>

@@ -47,7 +47,7 @@ internal sealed class LostTables(
                 }
             }
             else if (
-                (isNewContext || IsOfContext(shape))
+                (IsOfContext(shape) || (isNewContext && MayContinue(shape.Table!.Contexts ?? [], accounted, newTables)))
                 && !unrelated.Any(pattern => FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false))
                 && Array.Find(newTables, table => Resembles(table, name, shape)) is { } twin
                 && hasRows(name)
@@ -69,6 +69,20 @@ internal sealed class LostTables(
         int shared = columns.Count(one => table.Find(one.Name) is not null);
         return name[(name.LastIndexOf('.') + 1)..] == table.Source.Name
             || (shared >= 2 && 4 * shared >= 3 * columns.Length && 2 * shared >= table.Columns.Length);
+    }
+
+    /// <summary>Returns whether the model has most of the filled tables of some contexts. One table alone may look alike by chance.</summary>
+    private bool MayContinue(string[] contexts, HashSet<string> accounted, Table[] newTables)
+    {
+        KeyValuePair<string, MapShape>[] theirs =
+        [
+            .. shapes.Where(one => one.Value.Table!.Contexts?.Intersect(contexts).Any() == true && hasRows(one.Key)),
+        ];
+        return 2
+                * theirs.Count(one =>
+                    accounted.Contains(one.Key) || newTables.Any(table => Resembles(table, one.Key, one.Value))
+                )
+            > theirs.Length;
     }
 
     private bool IsOfContext(MapShape shape) => shape.Table!.Contexts?.Contains(context) == true;

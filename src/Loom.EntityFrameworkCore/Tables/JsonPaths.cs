@@ -13,7 +13,16 @@ internal static class JsonPaths
         json is string text ? Scalar.OfJson(Encoding.UTF8.GetBytes(text.Trim())) : Scalar.Null;
 
     /// <summary>Returns a member of an object, or null if there is none.</summary>
-    public static Scalar Member(in Scalar owner, Term name)
+    public static Scalar Member(in Scalar owner, Term name) => Find(owner, name) ?? Scalar.Null;
+
+    /// <summary>Reads a property of an object. If that is older than a required number or flag, it has the default, as its entity does.</summary>
+    public static object? ReadMember(in Scalar owner, Term name, RelationalTypeMapping mapping, bool isRequired) =>
+        Find(owner, name) is { } member ? Read(member, mapping)
+        : isRequired && owner.Bytes is [(byte)'{', ..] && mapping.ClrType.IsValueType && !IsDocument(mapping)
+            ? Values.ToStored(mapping, Activator.CreateInstance(mapping.ClrType))
+        : null;
+
+    private static Scalar? Find(in Scalar owner, Term name)
     {
         if (owner.Bytes is [(byte)'{', ..])
         {
@@ -26,7 +35,7 @@ internal static class JsonPaths
             }
         }
 
-        return Scalar.Null;
+        return null;
     }
 
     /// <summary>Returns the elements of an array. Any other value has none.</summary>

@@ -136,18 +136,22 @@ internal sealed class TableRow : IHasWeight
         target[^1] = (byte)'}';
     }
 
-    /// <summary>Creates a row. A column that the values lack is null.</summary>
+    /// <summary>Creates a row. A column that the values lack is null, unless the row is to be without it.</summary>
     /// <exception cref="LoomDbException">A value does not fit its column.</exception>
-    public static TableRow Create(Table table, IReadOnlyDictionary<TableColumn, object?> values)
+    public static TableRow Create(
+        Table table,
+        IReadOnlyDictionary<TableColumn, object?> values,
+        TableColumn[]? without = null
+    )
     {
         object?[] fitted = Array.ConvertAll(table.Columns, column =>
-            column.Limits.Fit(values.GetValueOrDefault(column))
+            without?.Contains(column) == true ? null : column.Limits.Fit(values.GetValueOrDefault(column))
         );
         ArrayBufferWriter<byte> buffer = new(256);
         using (Utf8JsonWriter writer = new(buffer, StoredJson.WriterOptions))
         {
             writer.WriteStartObject();
-            foreach (TableColumn column in table.Columns)
+            foreach (TableColumn column in without is null ? table.Columns : table.Columns.Except(without))
             {
                 Write(writer, column, fitted[column.Ordinal]);
             }
@@ -182,11 +186,7 @@ internal sealed class TableRow : IHasWeight
                 }
                 else
                 {
-                    writer.WritePropertyName(StoredScalars.ReadText(member.NameIn(json)).Bytes);
-                    writer.WriteRawValue(
-                        json.Bytes.Slice(member.ValueStart, member.ValueLength),
-                        skipInputValidation: true
-                    );
+                    Copy(writer, member);
                 }
             }
 
@@ -202,6 +202,33 @@ internal sealed class TableRow : IHasWeight
         }
 
         return new(table, IsLent ? Id.ToArray() : Id, buffer.WrittenSpan.ToArray(), Uncommitted);
+    }
+
+    /// <summary>Returns the row as it would be if it were older than a column.</summary>
+    public TableRow Without(TableColumn column)
+    {
+        ArrayBufferWriter<byte> buffer = new(Json.Length);
+        using (Utf8JsonWriter writer = new(buffer, StoredJson.WriterOptions))
+        {
+            writer.WriteStartObject();
+            for (JsonItems items = new(json); items.MoveNext(); )
+            {
+                if (!items.Current.IsNamedBy(column.Member, json))
+                {
+                    Copy(writer, items.Current);
+                }
+            }
+
+            writer.WriteEndObject();
+        }
+
+        return new(table, Id, buffer.WrittenSpan.ToArray(), Uncommitted);
+    }
+
+    private void Copy(Utf8JsonWriter writer, in JsonItem member)
+    {
+        writer.WritePropertyName(StoredScalars.ReadText(member.NameIn(json)).Bytes);
+        writer.WriteRawValue(json.Bytes.Slice(member.ValueStart, member.ValueLength), skipInputValidation: true);
     }
 
     private static void Write(Utf8JsonWriter writer, TableColumn column, object? value)

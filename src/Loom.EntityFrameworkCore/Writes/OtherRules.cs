@@ -1,5 +1,3 @@
-using System.Buffers;
-using System.Text.Json;
 using Loom.Core.Model;
 using Loom.Core.Shapes;
 using Loom.EntityFrameworkCore.Model;
@@ -84,36 +82,10 @@ internal sealed class OtherRules
                 ? backfill.IsRequired && own.Missing is null && row[column] is null
                 : TableChanges.As(Stored, old) is { } before
                     && backfill.Sources.Any(name => !ValueEquality.Same(before[Stored[name]], row[Stored[name]]));
-            next = isDue && row.Has(column) ? Without(next, column) : next;
+            next = isDue && row.Has(column) ? next.Without(column) : next;
         }
 
         return next;
-    }
-
-    private static TableRow Without(TableRow row, TableColumn column)
-    {
-        Scalar json = Scalar.OfJson(row.Json);
-        ArrayBufferWriter<byte> buffer = new(row.Json.Length);
-        using (Utf8JsonWriter writer = new(buffer, StoredJson.WriterOptions))
-        {
-            writer.WriteStartObject();
-            for (JsonItems items = new(json); items.MoveNext(); )
-            {
-                JsonItem member = items.Current;
-                if (!member.IsNamedBy(column.Member, json))
-                {
-                    writer.WritePropertyName(StoredScalars.ReadText(member.NameIn(json)).Bytes);
-                    writer.WriteRawValue(
-                        json.Bytes.Slice(member.ValueStart, member.ValueLength),
-                        skipInputValidation: true
-                    );
-                }
-            }
-
-            writer.WriteEndObject();
-        }
-
-        return new(row.Table, row.Id, buffer.WrittenSpan.ToArray(), TableRow.Uncommitted);
     }
 
     private bool Contradicts(Reference key) =>

@@ -155,7 +155,8 @@ internal sealed partial record RowRule(string Name, TableColumn[] Columns, Func<
         );
         return new(name, [column], (row, _) => HasPart(JsonPaths.Parse(row[column]), members, mayLack))
         {
-            Advice = "Make that property nullable, or set it in those rows with the present release first",
+            Advice =
+                "Make that property nullable, or the new object that has it. Otherwise set it in those rows with the present release first",
             BindsNewColumns = !mayLack,
         };
 
@@ -228,6 +229,7 @@ internal sealed partial record RowRule(string Name, TableColumn[] Columns, Func<
                 NamesOf($"{path}.{one.PropertyName}", one)
             ),
             IRelationalJsonArray { ElementType: IRelationalJsonObject item } => NamesOf($"{path}[]", item),
+            IRelationalJsonArray { IsNullable: false, PropertyName: not null } => [path + HasValue],
             IRelationalJsonArray => [],
             { IsNullable: false, StoreTypeMapping.ClrType: { } type } =>
             [

@@ -134,6 +134,19 @@ public sealed class QueryTests : ShopTests
         );
     }
 
+    [Test]
+    public async Task A_half_is_rounded_to_even_unless_the_query_asks_for_the_way_of_SQL()
+    {
+        await SaveAsync(new Product { Price = 25.61m });
+        DbSet<Product> products = Open().Products;
+
+        Assert.That(await products.SumAsync(one => Math.Round(one.Price / 2, 2)), Is.EqualTo(12.80m));
+        Assert.That(
+            await products.SumAsync(one => Math.Round(one.Price / 2, 2, MidpointRounding.AwayFromZero)),
+            Is.EqualTo(12.81m)
+        );
+    }
+
     [TestCase("null")]
     [TestCase("""{ "a": [1, 2.50, "é"], /* why */ }""")]
     public async Task A_JSON_document_comes_back_as_it_was_written(string text)

@@ -54,6 +54,20 @@ public sealed class SchemaTests : ShopTests
     }
 
     [Test]
+    public async Task A_table_whose_shape_was_dropped_gets_it_back_with_its_rows()
+    {
+        DbContext db = Release(note => Titled(note));
+        MapKeys map = new("db/Notes");
+        KeyValue shape = Store.Range(StoredShape.Query(map.Records)).KeyValues[0];
+        await Store.TransactAsync(StoredShape.Replace(map, shape.Value, default));
+
+        await db.Database.MigrateAsync();
+
+        Assert.That(await Notes(db).ExecuteDeleteAsync(), Is.EqualTo(3));
+        Assert.That(Store.Range(StoredShape.Query(map.Records)).KeyValues, Has.Count.EqualTo(1));
+    }
+
+    [Test]
     public async Task The_advice_for_a_renamed_and_for_a_removed_column_works()
     {
         DbContext renamed = Release(note => note.Property<string>("Heading").HasColumnName("Title"));

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Linq.Expressions;
 using Loom.Core.Model;
 using Loom.EntityFrameworkCore.Tests.Support;
 using Loom.TestNodes;
@@ -49,6 +50,65 @@ public sealed class BackfillTests : ShopTests
         );
 
         Assert.That(await SlugsAsync(next), Is.EqualTo(["a-1", "b-2", "c-3"]));
+    }
+
+    [Test]
+    public async Task A_copy_leaves_a_column_to_its_backfill_and_warns_of_an_update_that_could_run_again()
+    {
+        await old.Set<Post>().ExecuteUpdateInStepsAsync("bonus", set => set.SetProperty(one => one.Views, 1));
+        DbContext target = OpenModel(Slugged, options => options.UseLoom(Store, "other"));
+
+        LoomCopyResult result = await old.CopyToAsync(target);
+
+        Assert.That(await SlugsAsync(target), Is.EqualTo(["a-1", "b-2"]));
+        Assert.That(result.Warnings, Has.One.Contain("the update 'bonus' has run on Post"));
+    }
+
+    [Test]
+    public async Task A_backfill_that_reads_a_filtered_entity_must_say_which_rows_count()
+    {
+        await SaveAsync(new Customer { Name = "a", Orders = [new() { Number = 1 }, new()] });
+
+        await Assert.ThatAsync(
+            () => Counting(e => e.Orders.Count).Database.MigrateAsync(),
+            Throws
+                .TypeOf<NotSupportedException>()
+                .With.Message.Contain("e.Orders.AsQueryable().IgnoreQueryFilters().Count(")
+        );
+        DbContext next = Counting(e => e.Orders.AsQueryable().IgnoreQueryFilters().Count(o => o.Number != null));
+        Assert.That(
+            await next.Set<Customer>().Select(one => EF.Property<int>(one, "Count")).SingleAsync(),
+            Is.EqualTo(1)
+        );
+
+        DbContext Counting(Expression<Func<Customer, int>> count) =>
+            OpenModel(model =>
+            {
+                model.HasRemovedTables("Author", "Post");
+                model
+                    .Entity<Order>()
+                    .ToTable("Orders")
+                    .Ignore(one => one.Lines)
+                    .HasQueryFilter(one => one.Number != null);
+                model.Entity<Customer>().ToTable("Customers").HasBackfill(e => EF.Property<int>(e, "Count"), count);
+            });
+    }
+
+    [Test]
+    public async Task The_advice_for_a_backfill_from_a_parent_works()
+    {
+        await SaveAsync(new Customer { Name = "a", Orders = [new()] });
+        await using Parents wrong = new(new DbContextOptionsBuilder<Parents>().UseLoom(Store).Options);
+        await using Subqueries right = new(new DbContextOptionsBuilder<Subqueries>().UseLoom(Store).Options);
+
+        await Assert.ThatAsync(
+            () => wrong.Database.MigrateAsync(),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contain("write a subquery")
+        );
+        Assert.That(
+            await right.Set<Order>().Select(one => EF.Property<string>(one, "Buyer")).SingleAsync(),
+            Is.EqualTo("a")
+        );
     }
 
     [Test]
@@ -280,6 +340,27 @@ public sealed class BackfillTests : ShopTests
         public void AddProvider(ILoggerProvider provider) { }
 
         public void Dispose() { }
+    }
+
+    private class Parents(DbContextOptions options) : DbContext(options)
+    {
+        protected virtual Expression<Func<Order, string>> Buyer => e => e.Customer!.Name;
+
+        protected override void OnModelCreating(ModelBuilder modelBuilder)
+        {
+            modelBuilder.Entity<Customer>().ToTable("Customers");
+            modelBuilder
+                .Entity<Order>()
+                .ToTable("Orders")
+                .Ignore(one => one.Lines)
+                .HasBackfill(e => EF.Property<string>(e, "Buyer"), Buyer);
+        }
+    }
+
+    private sealed class Subqueries(DbContextOptions options) : Parents(options)
+    {
+        protected override Expression<Func<Order, string>> Buyer =>
+            e => Set<Customer>().Where(t => t.Id == e.CustomerId).Select(t => t.Name).First();
     }
 
     private sealed class BeforeQuery(Func<Task> act) : DbCommandInterceptor
