@@ -344,7 +344,7 @@ public sealed class BackfillTests : ShopTests
 
     private class Parents(DbContextOptions options) : DbContext(options)
     {
-        protected virtual Expression<Func<Order, string>> Buyer => e => e.Customer!.Name;
+        protected virtual Expression<Func<Order, string>> Value => e => e.Customer!.Name;
 
         protected override void OnModelCreating(ModelBuilder modelBuilder)
         {
@@ -353,13 +353,13 @@ public sealed class BackfillTests : ShopTests
                 .Entity<Order>()
                 .ToTable("Orders")
                 .Ignore(one => one.Lines)
-                .HasBackfill(e => EF.Property<string>(e, "Buyer"), Buyer);
+                .HasBackfill(e => EF.Property<string>(e, "Buyer"), Value);
         }
     }
 
     private sealed class Subqueries(DbContextOptions options) : Parents(options)
     {
-        protected override Expression<Func<Order, string>> Buyer =>
+        protected override Expression<Func<Order, string>> Value =>
             e => Set<Customer>().Where(t => t.Id == e.CustomerId).Select(t => t.Name).First();
     }
 
