@@ -9,6 +9,8 @@ namespace Loom.EntityFrameworkCore.Execution;
 /// <param name="Matches">The condition of the join, or null.</param>
 internal sealed record Join(Cursor Input, Source Table, int Slot, Func<PlanRun, bool>? Matches)
 {
+    private const int BytesPerKey = 128;
+
     /// <summary>Whether a row of the input stays if nothing matches it.</summary>
     public bool KeepsLeft { get; init; }
 
@@ -17,6 +19,9 @@ internal sealed record Join(Cursor Input, Source Table, int Slot, Func<PlanRun, 
 
     /// <summary>Finds the only row that may match, or null. It is cheaper than <see cref="Table"/>, but most joins have none.</summary>
     public Eval? Lookup { get; init; }
+
+    /// <summary>For a join that keeps the rows of its table: values of the table and of the input that are equal in each match.</summary>
+    public (Eval[] Own, Eval[] Outer) Equal { get; init; } = ([], []);
 
     public IEnumerable<bool> Rows(PlanRun run) =>
         KeepsRight is not null ? WithAllRows(run)
@@ -66,12 +71,16 @@ internal sealed record Join(Cursor Input, Source Table, int Slot, Func<PlanRun, 
     {
         using Holding memory = new(run.Meter);
         SavedRows all = new(run, [Slot], memory);
+        List<UInt128> keys = [];
         foreach (object row in Table(run))
         {
             run.Slots[Slot] = row;
+            keys.Add(RowHash.KeyOf(run.Evaluate(Equal.Own)));
             all.Add();
+            memory.Add(BytesPerKey);
         }
 
+        ILookup<UInt128, int> numbers = Enumerable.Range(0, all.Count).ToLookup(number => keys[number]);
         bool[] isMatched = new bool[all.Count];
         int present = 0;
         foreach (bool row in Matching(run, Again, () => isMatched[present] = true))
@@ -88,8 +97,9 @@ internal sealed record Join(Cursor Input, Source Table, int Slot, Func<PlanRun, 
 
         IEnumerable<object> Again(PlanRun same)
         {
-            for (present = 0; present < all.Count; present++)
+            foreach (int number in numbers[RowHash.KeyOf(same.Evaluate(Equal.Outer))])
             {
+                present = number;
                 all.Restore(present);
                 yield return same.Slots[Slot]!;
             }

@@ -134,6 +134,17 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
         );
     }
 
+    private (Eval[] Own, Eval[] Outer) EqualitiesOf(Part part)
+    {
+        Bound[] equal =
+        [
+            .. new TableBounds(scope.Context, part.Table.Alias, part.On).Equalities.Where(one =>
+                one is { Own: ColumnExpression, Other: ColumnExpression }
+            ),
+        ];
+        return (scope.Plan(equal.Select(one => one.Own)), scope.Plan(equal.Select(one => one.Other)));
+    }
+
     private Cursor Join(Cursor input, Part part, int[] earlierSlots, OrderingExpression? wantedOrder)
     {
         List<SqlExpression> ready = ReadyWith(part);
@@ -158,6 +169,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
         )
         {
             Lookup = source.Lookup,
+            Equal = part.KeepsRight ? EqualitiesOf(part) : ([], []),
             KeepsLeft = part.KeepsLeft,
             KeepsRight = part.KeepsRight ? earlierSlots : null,
         };

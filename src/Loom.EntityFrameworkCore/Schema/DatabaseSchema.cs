@@ -41,7 +41,8 @@ internal sealed class DatabaseSchema(LoomDatabase database)
         ) && BulkWrite.Catcher is null;
 
     /// <inheritdoc cref="ModelUpkeep.HasRowsToFill"/>
-    public bool HasRowsToFill(IModel model, Revision revision) => UpkeepOf(model)?.HasRowsToFill(revision) == true;
+    public bool HasRowsToFill(IModel model, Revision revision) =>
+        defined.TryGetValue(model, out ModelUpkeep? upkeep) && (upkeep.IsOutdated || upkeep.HasRowsToFill(revision));
 
     /// <summary>Opens the store if its host has not started yet, and waits until the replica has all acknowledged writes.</summary>
     public async Task ReachClusterAsync(CancellationToken ct)

@@ -35,7 +35,7 @@ internal sealed class ModelUpkeep(
     private long fillAt;
     private long retireAt;
 
-    /// <summary>Whether an index of a backfill is gone, so that the model must be defined again.</summary>
+    /// <summary>Whether an index that a backfill needs is gone, so that the model must be defined again.</summary>
     public bool IsOutdated { get; private set; }
 
     /// <summary>Whether there is work now. That costs no round trip.</summary>
@@ -84,6 +84,11 @@ internal sealed class ModelUpkeep(
             {
                 await backfill.RunAsync(database, limits, MaxBadRows).ConfigureAwait(false);
             }
+        }
+        catch (LoomDbException error) when (error.SqlState == LoomSqlStates.SerializationFailure)
+        {
+            // The write needs a table or a unique index that is gone.
+            IsOutdated = true;
         }
         catch (Exception error) when (error is LoomException or LoomDbException)
         {

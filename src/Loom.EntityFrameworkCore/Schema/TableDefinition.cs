@@ -161,6 +161,8 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
     /// <summary>Defines the missing indexes, and waits for the unique ones. It returns why the rows do not fit those.</summary>
     public async Task<string[]> BuildIndexesAsync()
     {
+        await NoteNewUniquesAsync().ConfigureAwait(false);
+
         // Another server drops an index again if it is the first to find duplicates.
         for (int races = 0; races == 0 || Missing.Any(); races++)
         {
@@ -211,6 +213,28 @@ internal sealed class TableDefinition(LoomDatabase database, Table table, string
 
             await ChangeAsync(
                     races < MaxRaces ? StoredShape.Replace(map, storedBytes, next.Write()) : throw DbErrors.Changed()
+                )
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>If this start ends during the build, the next finds the index, and must still know that it needs a claim.</summary>
+    private async Task NoteNewUniquesAsync()
+    {
+        for (int races = 0; races < MaxRaces && Exists && stored?.Table is { } shape; races++)
+        {
+            string[] known = shape.Added ?? [];
+            string[] all =
+            [
+                .. known.Union(Missing.Where(one => one.IsUnique).Select(one => RowRule.NameOfUnique(one.Id))),
+            ];
+            if (all.Length == known.Length)
+            {
+                return;
+            }
+
+            await ChangeAsync(
+                    StoredShape.Replace(map, storedBytes, (stored with { Table = shape with { Added = all } }).Write())
                 )
                 .ConfigureAwait(false);
         }

@@ -46,6 +46,12 @@ public sealed class LargeTableTests
             ("summed children", (o, _) =>
                 o.OrderBy(x => x.Id).Select(x => (object)new { x.Id, Sum = x.Notes.Sum(y => y.Price) })
             ),
+            ("right join", (o, n) =>
+                n.RightJoin(o, x => x.OwnerId, x => x.Id, (x, y) => new { y.Id, Rank = x == null ? -1 : x.Rank })
+                    .OrderBy(x => x.Id)
+                    .ThenBy(x => x.Rank)
+                    .Select(x => (object)x)
+            ),
             ("all children", (o, _) =>
                 o.SelectMany(x => x.Notes, (x, y) => new { x.Id, Note = y.Id })
                     .OrderBy(x => x.Id)

@@ -112,6 +112,21 @@ public sealed class BackfillTests : ShopTests
     }
 
     [Test]
+    public async Task A_query_builds_a_dropped_unique_index_again_if_its_backfill_needs_that()
+    {
+        DbContext next = OpenModel(Slugged);
+        await next.Database.MigrateAsync();
+        MapKeys map = new("db/Post");
+        StoredIndex unique = StoredIndex
+            .ReadAll(Store.Range(StoredIndex.Query(map.Records)))
+            .Single(one => one.Definition.IsUnique);
+        await Store.TransactAsync(new([], [IndexOperation.Of(IndexAction.Drop, map, unique.Id)], []));
+        await old.InsertAsync(new Post { Title = "C" });
+
+        Assert.That(await SlugsAsync(next), Is.EqualTo(["a-1", "b-2", "c-3"]));
+    }
+
+    [Test]
     public async Task The_advice_for_a_column_that_becomes_required_works_also_for_the_nulls_of_old_servers()
     {
         await old.InsertAsync(new Author { Name = "Ann" });
