@@ -80,10 +80,10 @@ internal sealed class DocumentConversion(ValueConversion values)
         return (json, writer) => write.ToJson(writer, fit(read.FromJsonString(json.GetRawText())));
     }
 
-    private Rewrite OfObject(IRelationalJsonObject from, IRelationalJsonObject to)
+    private Rewrite OfObject(IRelationalJsonObject origin, IRelationalJsonObject to)
     {
         Dictionary<string, (string Name, Rewrite Rewrite)> members = [];
-        foreach (IRelationalJsonElement member in from.Properties)
+        foreach (IRelationalJsonElement member in origin.Properties)
         {
             if (
                 PropertyOf(member)?.Name is { } name
@@ -94,6 +94,14 @@ internal sealed class DocumentConversion(ValueConversion values)
             }
         }
 
+        // A document may be older than a number or a flag. Loom reads the default there, and SQL would read null.
+        (string From, string To, IProperty Property)[] required =
+        [
+            .. from one in members
+            let property = PropertyOf(to.Properties.First(twin => twin.PropertyName == one.Value.Name)) as IProperty
+            where property is { IsNullable: false, ClrType.IsValueType: true }
+            select (one.Key, one.Value.Name, property),
+        ];
         return (json, writer) =>
         {
             writer.WriteStartObject();
@@ -102,6 +110,14 @@ internal sealed class DocumentConversion(ValueConversion values)
                 (string name, Rewrite rewrite) = members.GetValueOrDefault(member.Name, (member.Name, Keep));
                 writer.WritePropertyName(name);
                 rewrite(member.Value, writer);
+            }
+
+            foreach (
+                (_, string name, IProperty property) in required.Where(one => !json.TryGetProperty(one.From, out _))
+            )
+            {
+                writer.WritePropertyName(name);
+                FormatOf(property).ToJson(writer, Activator.CreateInstance(property.ClrType)!);
             }
 
             writer.WriteEndObject();

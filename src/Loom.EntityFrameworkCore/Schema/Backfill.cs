@@ -116,7 +116,7 @@ internal sealed class Backfill(BulkWrite write)
         if (declared.FindFiltered(context.Model) is { } filtered)
         {
             throw new NotSupportedException(
-                $"The backfill {declared.Value} reads {filtered.DisplayName()}, which has a query filter, and a backfill applies no filters. Nothing was applied. Call IgnoreQueryFilters() in it, and write the condition that you need, as in e.Orders.AsQueryable().IgnoreQueryFilters().Count(o => !o.IsDeleted)."
+                $"The backfill {declared.Value} reads {filtered.DisplayName()}, which has a query filter, and a backfill applies no filters. Nothing was applied. Call IgnoreQueryFilters() in it, and write the condition that you need, as in e.Orders.AsQueryable().IgnoreQueryFilters().Count(o => !o.IsDeleted), or Set<Tool>().IgnoreQueryFilters().Where(...) for a parent."
             );
         }
 

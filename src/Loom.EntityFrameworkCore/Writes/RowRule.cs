@@ -156,7 +156,7 @@ internal sealed partial record RowRule(string Name, TableColumn[] Columns, Func<
         return new(name, [column], (row, _) => HasPart(JsonPaths.Parse(row[column]), members, mayLack))
         {
             Advice =
-                "Make that property nullable, or the new object that has it. Otherwise set it in those rows with the present release first",
+                "Make that property nullable, or the new object that has it. To require it, first deploy a release in which it is nullable, and set it in those rows",
             BindsNewColumns = !mayLack,
         };
 

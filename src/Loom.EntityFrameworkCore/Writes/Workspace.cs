@@ -304,13 +304,18 @@ internal sealed class Workspace(Snapshot stored, Changes changes, ReadLog? reads
 
     private void RequireParents(TableRow? old, TableRow row)
     {
-        foreach (Reference reference in row.Table.Parents)
+        foreach (Reference reference in row.Table.Parents.Where(one => IsFilled(row, one)))
         {
-            if (NewValues(row, old, reference.Columns) is { } key && !HasParent(reference, key))
+            TableRow? checkedBefore = old is not null && IsFilled(old, reference) ? old : null;
+            if (NewValues(row, checkedBefore, reference.Columns) is { } key && !HasParent(reference, key))
             {
                 throw RuleErrors.NoParent(reference);
             }
         }
+
+        // The write of a backfill checks the key that a row lacks until then.
+        static bool IsFilled(TableRow one, Reference key) =>
+            Array.TrueForAll(key.Columns, column => column.Backfill is null || one.Has(column));
     }
 
     /// <summary>Checks the rules that other models have added. A row that has broken one before may go on doing so.</summary>

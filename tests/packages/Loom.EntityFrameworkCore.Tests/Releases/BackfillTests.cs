@@ -65,6 +65,29 @@ public sealed class BackfillTests : ShopTests
     }
 
     [Test]
+    public async Task A_copy_leaves_a_required_foreign_key_to_its_backfill()
+    {
+        DbContext target = OpenModel(
+            Blog.With(model =>
+                model
+                    .Entity<Post>()
+                    .HasBackfill(e => EF.Property<int>(e, "EditorId"), e => 1)
+                    .HasOne<Author>()
+                    .WithMany()
+                    .HasForeignKey("EditorId")
+            ),
+            options => options.UseLoom(Store, "other")
+        );
+
+        await old.CopyToAsync(target);
+
+        Assert.That(
+            await target.Set<Post>().Select(one => EF.Property<int>(one, "EditorId")).ToListAsync(),
+            Is.EqualTo([1, 1])
+        );
+    }
+
+    [Test]
     public async Task A_backfill_that_reads_a_filtered_entity_must_say_which_rows_count()
     {
         await SaveAsync(new Customer { Name = "a", Orders = [new() { Number = 1 }, new()] });

@@ -1,3 +1,4 @@
+using System.Text;
 using Loom.EntityFrameworkCore.Tests.Support;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata.Builders;
@@ -28,8 +29,25 @@ public sealed class OlderDocumentTests : ShopTests
         );
     }
 
-    private DbContext Open(bool isOptional, params string[] lacks) =>
-        OpenModel(model =>
+    [Test]
+    public async Task A_copy_writes_that_default_because_SQL_would_read_null()
+    {
+        await Open(isOptional: false, nameof(Site.IsVerified), nameof(Site.Tags))
+            .InsertAsync(new Firm { Site = new() });
+
+        await Open(isOptional: false, nameof(Site.Tags))
+            .CopyToAsync(
+                OpenModel(Model(isOptional: false, nameof(Site.Tags)), options => options.UseLoom(Store, "other"))
+            );
+
+        KeyValue copied = Store.Range(KeyRange.Prefix("other/Firm/r/")).KeyValues.Single();
+        Assert.That(Encoding.UTF8.GetString(copied.Value.Span), Does.Contain("\"IsVerified\":false"));
+    }
+
+    private DbContext Open(bool isOptional, params string[] lacks) => OpenModel(Model(isOptional, lacks));
+
+    private static Action<ModelBuilder> Model(bool isOptional, params string[] lacks) =>
+        model =>
         {
             EntityTypeBuilder<Firm> firm = model.Entity<Firm>();
             ComplexPropertyBuilder<Site> site = firm.ComplexProperty(one => one.Site).IsRequired(!isOptional).ToJson();
@@ -39,7 +57,7 @@ public sealed class OlderDocumentTests : ShopTests
                 site.Ignore(name);
                 branches.Ignore(name);
             }
-        });
+        };
 
     public sealed class Firm
     {
