@@ -10,7 +10,7 @@ internal sealed class CpuRun(ShopOptions options, ShopCall[] calls, int rounds)
     public async Task<int> RunAsync(CancellationToken token)
     {
         await using PostgresShop postgres = new(options);
-        await using LoomShop loom = new(options);
+        await using LoomShop loom = new(options, options.HasReadLeases);
         await postgres.StartAsync(token);
         long began = Stopwatch.GetTimestamp();
         await loom.StartAsync(postgres, token);

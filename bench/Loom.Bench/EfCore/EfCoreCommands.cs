@@ -43,14 +43,22 @@ internal sealed class EfCoreCommands(string commandLine, Option<string> output, 
             "Measured time of one database in one round"
         );
         Option<bool> atFollower = new("--at-follower") { Description = "Puts Loom's callers in a follower" };
+        Option<bool> readLeases = new("--read-leases") { Description = "Turns on Loom's read leases" };
         return Create(
-            new("efcore", "the CPU time of calls of EF Core, on Loom and on PostgreSQL") { only, rounds, atFollower },
+            new("efcore", "the CPU time of calls of EF Core, on Loom and on PostgreSQL")
+            {
+                only,
+                rounds,
+                atFollower,
+                readLeases,
+            },
             seconds,
             (parsed, options, token) =>
                 new CpuRun(
                     options with
                     {
                         AtFollower = parsed.GetValue(atFollower),
+                        HasReadLeases = parsed.GetValue(readLeases),
                     },
                     [.. ShopCall.All.IntersectBy(parsed.GetValue(only)!, call => call.Name)],
                     parsed.GetValue(rounds)

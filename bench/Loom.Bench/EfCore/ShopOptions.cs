@@ -24,6 +24,9 @@ internal sealed record ShopOptions(
     /// <summary>Whether Loom's callers are in a follower's process, and not in the leader's.</summary>
     public bool AtFollower { get; init; }
 
+    /// <summary>Whether Loom's cluster has read leases while its CPU is measured.</summary>
+    public bool HasReadLeases { get; init; }
+
     /// <summary>The start of a page, which says what was run, and where.</summary>
     public string Heading =>
         Invariant(
