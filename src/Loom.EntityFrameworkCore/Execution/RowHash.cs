@@ -1,5 +1,4 @@
 using System.Numerics;
-using System.Runtime.InteropServices;
 using Loom.EntityFrameworkCore.Model;
 
 namespace Loom.EntityFrameworkCore.Execution;
@@ -10,10 +9,10 @@ internal delegate UInt128? KeyEval(PlanRun run);
 /// <summary>Finds the rows of a source by a key. That is either an integer or a Guid itself, or the hash of any values.</summary>
 internal sealed class RowHash
 {
-    /// <summary>An entry, the spare room of its list, and its bucket.</summary>
-    private const int EntryBytes = 88;
+    /// <summary>An entry and its bucket.</summary>
+    private const int EntryBytes = 48;
 
-    private readonly List<Entry> entries = [];
+    private readonly Segments<Entry> entries = new();
     private readonly RowPack pack;
     private int[] buckets = [];
 
@@ -73,10 +72,9 @@ internal sealed class RowHash
 
     private int Match(int at, UInt128 key)
     {
-        Span<Entry> all = CollectionsMarshal.AsSpan(entries);
-        while (at != 0 && all[at - 1].Key != key)
+        while (at != 0 && entries[at - 1].Key != key)
         {
-            at = all[at - 1].Next;
+            at = entries[at - 1].Next;
         }
 
         return at;
@@ -85,11 +83,10 @@ internal sealed class RowHash
     private void Link()
     {
         buckets = new int[BitOperations.RoundUpToPowerOf2((uint)entries.Count + 1)];
-        Span<Entry> all = CollectionsMarshal.AsSpan(entries);
-        for (int i = all.Length - 1; i >= 0; i--)
+        for (int i = entries.Count - 1; i >= 0; i--)
         {
-            ref int first = ref Bucket(all[i].Key);
-            all[i].Next = first;
+            ref int first = ref Bucket(entries[i].Key);
+            entries[i].Next = first;
             first = i + 1;
         }
     }

@@ -8,11 +8,10 @@ namespace Loom.EntityFrameworkCore.Execution;
 /// <param name="memory">Is charged for the rows.</param>
 internal sealed class SavedRows(PlanRun run, int[] slots, Holding memory)
 {
-    /// <summary>A cell, and the spare room of its list.</summary>
-    private const int CellBytes = 32;
+    private const int CellBytes = 16;
 
     private readonly RowPack[] packs = Array.ConvertAll(slots, slot => new RowPack(run.Reads[slot]));
-    private readonly List<RowPack.Cell> cells = [];
+    private readonly Segments<RowPack.Cell> cells = new();
 
     public int Count { get; private set; }
 

@@ -13,7 +13,7 @@ internal sealed class SortKeys(bool[] ascends, Holding memory)
     /// <summary>From this number of rows on, texts are replaced by their ranks, which compare much faster.</summary>
     private const int ManyRows = 200;
 
-    private readonly List<object?> values = [];
+    private readonly Segments<object?> values = new();
 
     public int Count { get; private set; }
 
@@ -32,7 +32,7 @@ internal sealed class SortKeys(bool[] ascends, Holding memory)
         memory.Add(bytes);
     }
 
-    public object?[] Of(int row) => [.. values.GetRange(row * ascends.Length, ascends.Length)];
+    public object?[] Of(int row) => [.. ascends.Select((_, key) => this[row, key])];
 
     /// <summary>Returns the numbers of the rows in their order. Rows that tie keep theirs.</summary>
     public int[] Sort(QueryMeter meter)

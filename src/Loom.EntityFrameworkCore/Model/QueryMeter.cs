@@ -42,7 +42,12 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
     public long MaxBytes => limits.MaxBytes;
 
     /// <summary>Whether the statement has gone on for longer than a thread of the pool may.</summary>
-    public bool WasLong { get; private set; }
+    /// <remarks>Work that is close to that limit stays long, or every other run would start twice.</remarks>
+    public bool WasLong
+    {
+        get => field || (pace == Pace.Long && Stopwatch.GetElapsedTime(sliceStartedAt) > Slice / 4);
+        private set;
+    }
 
     /// <summary>The token of the present call. A reader gets another with each call.</summary>
     public CancellationToken Token { get; set; } = limits.Token;
