@@ -51,10 +51,17 @@ internal sealed class WatchSessionTests
 
         public Task WriteAsync(WatchResponse message) => throw new NotSupportedException();
 
-        public async Task WriteAsync(WatchResponse message, CancellationToken cancellationToken)
+        public Task WriteAsync(WatchResponse message, CancellationToken cancellationToken)
         {
-            await ending.CancelAsync();
-            WasCancelled = cancellationToken.IsCancellationRequested;
+            EndDuringWrite(cancellationToken);
+            return Task.CompletedTask;
+        }
+
+        /// <summary>It stays on its thread, because waiting for a busy pool can outlast the time that a last write gets.</summary>
+        private void EndDuringWrite(CancellationToken write)
+        {
+            ending.Cancel();
+            WasCancelled = write.IsCancellationRequested;
             Written++;
         }
     }
