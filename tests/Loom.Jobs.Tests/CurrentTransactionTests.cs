@@ -43,6 +43,52 @@ internal sealed class CurrentTransactionTests
     }
 
     [Test]
+    public async Task A_rollback_discards_the_jobs_of_a_bus()
+    {
+        ILoomStore store = SuiteStore.Open();
+        JobQueue events = store.Jobs("events");
+
+        await store.CommitAsync(async t =>
+        {
+            await new EventBus(events).PublishAsync(new Sold(1));
+            t.Rollback();
+        });
+
+        Assert.That(await WaitingAsync(events), Is.Zero);
+    }
+
+    [Test]
+    [Needs(Need.Memory)]
+    public async Task A_rollback_cannot_complete_a_job_without_its_writes()
+    {
+        await using SuiteStore test = new();
+        JobQueue events = test.Store.Jobs("events");
+        string id = await events.EnqueueAsync(new Sold(1), new() { MaxAttempts = 1 });
+        using CancellationTokenSource stop = new();
+        Task worker = events.RunWorkerAsync(
+            (job, token) =>
+                job.CompleteAsync(
+                    t =>
+                    {
+                        t.Put("stock", 1);
+                        t.Rollback();
+                    },
+                    token
+                ),
+            new JobWorkerOptions(),
+            stop.Token
+        );
+
+        await test.RunJobsAsync();
+        await stop.CancelAsync();
+        await worker;
+
+        JobInfo info = await events.InfoAsync(id);
+        Assert.That((info.State, await test.Store.GetAsync<int>("stock")), Is.EqualTo((JobState.Dead, 0)));
+        Assert.That(info.Error, Does.Contain("Throw an exception"));
+    }
+
+    [Test]
     public async Task Each_call_of_a_group_has_its_own_transaction([Values] bool isUpdate)
     {
         ILoomStore store = SuiteStore.Open();

@@ -14,8 +14,8 @@ public static partial class LoomStoreExtensions
     /// </summary>
     /// <remarks>
     /// <para>The function may run several times, so it must have no effects outside the transaction. At most one run is
-    /// applied. Each <c>return</c> commits the writes so far, also an early one with an error code. To roll back, throw: then
-    /// nothing is applied, and you get the exception.</para>
+    /// applied. Each <c>return</c> commits the writes so far, also an early one with an error code. To apply nothing
+    /// instead, call <see cref="LoomTransaction.Rollback"/> before the <c>return</c>, or throw.</para>
     /// <para>A read of the same store inside the function, such as <c>map.GetAsync</c>, is part of the transaction. A
     /// write that bypasses the transaction, such as <c>map.PutAsync</c>, throws
     /// <see cref="InvalidOperationException"/>.</para>
@@ -70,7 +70,7 @@ public static partial class LoomStoreExtensions
     /// Runs a function as one transaction, and returns its result. The writes are applied together, and only if nothing
     /// that the function has read has changed meanwhile. Otherwise the function runs again.
     /// </summary>
-    /// <returns>What the function has returned in the run that was committed.</returns>
+    /// <returns>What the function has returned in the run that was committed or rolled back.</returns>
     /// <example>
     /// <code>
     /// bool isSold = await store.CommitAsync(async t =>
@@ -151,7 +151,7 @@ public static partial class LoomStoreExtensions
     ) => Checked(store).TransactAsync(transaction, null, cancellationToken);
 
     private static async Task<Revision> RunAsync(Writer writer, Delegate body, CancellationToken ct) =>
-        await writer.Loop.RunAsync(body, ct).ConfigureAwait(false);
+        await (writer.Loop with { AllowsRollback = true }).RunAsync(body, ct).ConfigureAwait(false);
 
     private static async Task<T> RunForResultAsync<T>(
         Writer writer,
@@ -160,7 +160,7 @@ public static partial class LoomStoreExtensions
     )
     {
         T result = default!;
-        await writer.Loop.RunAsync(RunOnceAsync, ct).ConfigureAwait(false);
+        await (writer.Loop with { AllowsRollback = true }).RunAsync(RunOnceAsync, ct).ConfigureAwait(false);
         return result;
 
         async ValueTask RunOnceAsync(LoomTransaction t) =>

@@ -110,6 +110,7 @@ internal sealed class IdentityMap(WriteList writes)
         Entry? owner = value.MutableObject is { } mutable ? owners?.GetValueOrDefault(mutable) : null;
         value.IsFromStore = owner?.First is { IsFromStore: true };
         lostInOtherType ??= FindChangeInOtherType(entry, value);
+        WatchReplaced(entry, value);
         Clear(entry);
         entry.Position = position;
         entry.PutPosition = position;
@@ -150,9 +151,30 @@ internal sealed class IdentityMap(WriteList writes)
                     return TransactionErrors.ChangedAndNotPut(key, member, wasPut: entry.PutPosition > 0);
                 }
             }
+
+            // An old object that the function has put under another key is tracked there.
+            if (
+                entry.Replaced is { } old
+                && !owners!.ContainsKey(old.MutableObject!)
+                && !IsWrittenBetween(key, entry.Position, writes.Count)
+                && old.FindChange() is { } lost
+            )
+            {
+                return TransactionErrors.ChangedAfterReplacement(key, lost);
+            }
         }
 
         return lostInOtherType;
+    }
+
+    /// <summary>
+    /// Records the state of the object that a key was read as, when a put gives the key another one. The function may still
+    /// hold the old object. Its changes up to a put may be a part of that put, because a copy shares its lists.
+    /// </summary>
+    private static void WatchReplaced(Entry entry, TrackedValue put)
+    {
+        TrackedValue? old = entry.Replaced ?? (entry.First is { IsFromStore: true } read ? read : null);
+        entry.Replaced = old?.MutableObject is { } mutable && mutable != put.MutableObject ? old.Snapshot() : null;
     }
 
     /// <summary>Returns the error for a put that replaces a changed object of another class, which the same key was read as.</summary>
@@ -222,6 +244,9 @@ internal sealed class IdentityMap(WriteList writes)
 
         /// <summary>The key's object, or null. A key that is read as several types has a list of them.</summary>
         public TrackedValue? First { get; set; }
+
+        /// <summary>The object that was read and then replaced, as it was at the key's last put, or null.</summary>
+        public TrackedValue? Replaced { get; set; }
 
         /// <summary>How many of the function's writes the key's object includes.</summary>
         public int Position { get; set; }

@@ -27,4 +27,8 @@ internal abstract class TrackedValue
     /// <summary>Compares the value with the state that it had when it was read or put.</summary>
     /// <returns>What has changed, such as <c>Account.Balance</c>, or null if nothing has.</returns>
     public abstract string? FindChange();
+
+    /// <summary>Returns the same value with its current state as the basis of <see cref="FindChange"/>.</summary>
+    /// <returns>Null if that state cannot be serialized.</returns>
+    public abstract TrackedValue? Snapshot();
 }

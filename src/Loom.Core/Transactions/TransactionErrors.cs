@@ -38,6 +38,16 @@ internal static class TransactionErrors
             "The function of this transaction has returned. This call is not part of the transaction, and was not applied. Await all work inside the function. Start a task that should outlive it inside `using (ExecutionContext.SuppressFlow())`."
         );
 
+    public static InvalidOperationException RolledBack() =>
+        new(
+            "The function of a transaction used the transaction after t.Rollback(). Nothing was applied. Compute the result first, and return immediately after the rollback. If a helper method rolls back, its caller must return too."
+        );
+
+    public static InvalidOperationException CannotRollBack() =>
+        new(
+            "Only the function of CommitAsync can call Rollback. This transaction belongs to a call with a write of its own, such as UpdateAsync, SaveChangesAsync, or the step or completion of a job. Nothing was applied. Throw an exception to fail that call. To let it succeed without your writes, return before the first one."
+        );
+
     public static ArgumentException ReturnsTask() =>
         new(
             "The function of a transaction returns a task, or several, which the commit would not wait for. Nothing was applied. Make the function async, and await each task inside it."
@@ -70,7 +80,12 @@ internal static class TransactionErrors
 
     public static InvalidOperationException ChangedAndNotPut(KeyRange key, string member, bool wasPut) =>
         new(
-            $"The function of a transaction changed {member} of {Show(key)} {(wasPut ? "after its last put" : "and did not put it")}, so the change would be lost. Nothing was applied. Call t.Put after the last change. To discard a change, make it on a copy, or throw an exception. If the member is only a cache, mark it with [JsonIgnore]."
+            $"The function of a transaction changed {member} of {Show(key)} {(wasPut ? "after its last put" : "and did not put it")}, so the change would be lost. Nothing was applied. Call t.Put after the last change. To discard a change, make it on a copy, or call t.Rollback() to discard all writes. If the member is only a cache, mark it with [JsonIgnore]."
+        );
+
+    public static InvalidOperationException ChangedAfterReplacement(KeyRange key, string member) =>
+        new(
+            $"The function of a transaction changed {member} in the old object of {Show(key)}, after a put or an update had given that key another object. The change would be lost. Nothing was applied. Make the change with t.UpdateAsync."
         );
 
     public static InvalidOperationException SecondPut(KeyRange key) =>

@@ -19,6 +19,10 @@ internal sealed partial class TransactionReads
     // Whether the function has returned while a read was waiting.
     private bool hasLeftRead;
     private IdentityMap? objects;
+    private volatile bool isRolledBack;
+
+    /// <summary>Whether the function has discarded its writes. The commit then only checks its reads.</summary>
+    public bool IsRolledBack => isRolledBack;
 
     /// <summary>The objects that the function has read and put. Use it under <see cref="Gate"/>.</summary>
     public IdentityMap Objects => objects ??= new(Writes);
@@ -52,6 +56,12 @@ internal sealed partial class TransactionReads
         while (TryEnd() is { } running)
         {
             await running.WaitAsync(ct).ConfigureAwait(false);
+        }
+
+        // A write that was still reading has failed because of the rollback, and no write matters any more.
+        if (isRolledBack)
+        {
+            return;
         }
 
         failedWrite?.Throw();
@@ -103,11 +113,28 @@ internal sealed partial class TransactionReads
         }
     }
 
+    /// <summary>Discards the function's writes, and allows no further read or write. Call it under <see cref="Gate"/>.</summary>
+    public void RollBack()
+    {
+        if (hasEnded)
+        {
+            throw TransactionErrors.Ended();
+        }
+
+        isRolledBack = true;
+    }
+
     public void ThrowIfEnded()
     {
         if (hasEnded)
         {
             throw TransactionErrors.Ended();
+        }
+
+        // A read would see the discarded writes, and a write would be lost with them.
+        if (isRolledBack)
+        {
+            throw TransactionErrors.RolledBack();
         }
     }
 
@@ -199,7 +226,7 @@ internal sealed partial class TransactionReads
         lock (Gate)
         {
             hasLeftRead |= openReads > 0;
-            if (hasLeftRead && Writes.Count > 0 && !MustRepeat)
+            if (hasLeftRead && Writes.Count > 0 && !MustRepeat && !isRolledBack)
             {
                 throw Refuse(TransactionErrors.ReadNotAwaited());
             }

@@ -105,8 +105,11 @@ internal sealed partial class TransactionReads(ILoomStore store, CancellationTok
     /// <summary>Returns whether a store is that of the transaction, or a view of it for another user.</summary>
     public bool IsOn(ILoomStore other) => ReferenceEquals(store, other) || store.Shared == other.Shared;
 
-    /// <summary>Notes that this run was applied, so that all which it has read is committed now.</summary>
-    public void NoteCommitted() => hasReadUncommitted = false;
+    /// <summary>
+    /// Notes that this run was applied, so that all which it has read is committed now, unless it has read its own writes
+    /// and rolled them back.
+    /// </summary>
+    public void NoteCommitted() => hasReadUncommitted &= IsRolledBack;
 
     /// <summary>
     /// Starts a read in the transaction, and returns which of the transaction's own writes that read sees. It throws if

@@ -66,6 +66,49 @@ internal sealed class IdentityMapTests
     }
 
     [Test]
+    public async Task A_change_of_a_replaced_object_fails_the_commit_and_the_advice_works([Values] bool isUpdate)
+    {
+        await OpenAsync();
+        await Assert.ThatAsync(
+            () =>
+                store.CommitAsync(async t =>
+                {
+                    Account old = await ReplaceAsync(t);
+                    old.Balance = 7;
+                }),
+            Advises("Account.Balance").And.Message.Contains("t.UpdateAsync")
+        );
+        Assert.That(await BalanceAsync(1), Is.EqualTo(100));
+
+        await store.CommitAsync(async t =>
+        {
+            Account old = await ReplaceAsync(t);
+            await t.UpdateAsync(accounts, 1, account => new() { Balance = account!.Balance + 7 });
+
+            // The old object may still be changed for another key.
+            old.Balance = 3;
+            t.Put(accounts, 3, old);
+        });
+        Assert.That((await BalanceAsync(1), await BalanceAsync(3)), Is.EqualTo((108, 3)));
+
+        async Task<Account> ReplaceAsync(LoomTransaction t)
+        {
+            Account old = (await t.GetAsync(accounts, 1))!;
+            old.Balance++;
+            if (isUpdate)
+            {
+                await t.UpdateAsync(accounts, 1, account => new() { Balance = account!.Balance });
+            }
+            else
+            {
+                t.Put(accounts, 1, new() { Balance = old.Balance });
+            }
+
+            return old;
+        }
+    }
+
+    [Test]
     public async Task A_transfer_to_oneself_keeps_the_balance()
     {
         await OpenAsync();

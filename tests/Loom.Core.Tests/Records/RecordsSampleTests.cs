@@ -76,6 +76,33 @@ internal sealed partial class RecordsSampleTests
     }
 
     [Test]
+    public async Task An_order_with_a_sold_out_line_reserves_nothing()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.PutAsync("stock/apple", 5);
+
+        // sample: rollback
+        bool isReserved = await store.CommitAsync(async t =>
+        {
+            foreach (string fruit in (string[])["apple", "pear"])
+            {
+                int left = await t.GetAsync<int>($"stock/{fruit}");
+                if (left == 0)
+                {
+                    t.Rollback(); // the apple stays in stock
+                    return false;
+                }
+
+                t.Put($"stock/{fruit}", left - 1);
+            }
+
+            return true;
+        });
+        // end
+        Assert.That((isReserved, await store.GetAsync<int>("stock/apple")), Is.EqualTo((false, 5)));
+    }
+
+    [Test]
     public async Task Only_one_of_two_transfers_gets_the_money()
     {
         ILoomStore store = SuiteStore.Open();

@@ -10,10 +10,11 @@ namespace Loom.Core.Records;
 /// </summary>
 /// <param name="run">The transaction object through which the function has read and written.</param>
 /// <param name="error">The exception that the function has thrown, or null. With an exception, the commit writes
-/// nothing and only checks the reads.</param>
+/// nothing and only checks the reads. The same holds after a rollback.</param>
 internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
 {
-    private readonly IReadOnlyList<Operation> writes = error is null ? LastWrites.Of(run.Reads.Writes.All) : [];
+    private readonly IReadOnlyList<Operation> writes =
+        error is null && !run.Reads.IsRolledBack ? LastWrites.Of(run.Reads.Writes.All) : [];
     private readonly TransactionReads reads = run.Reads;
 
     /// <summary>Whether the commit writes nothing.</summary>
@@ -26,13 +27,15 @@ internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
     public ExceptionDispatchInfo? Error => error;
 
     /// <summary>The leases that puts with a time to live still need, or null if there is no such put.</summary>
-    public PendingLeases? Leases => error is null ? run.Leases : null;
+    public PendingLeases? Leases => KeepsWrites ? run.Leases : null;
 
     /// <summary>The maps whose records the commit writes.</summary>
-    public IReadOnlyCollection<MapIndexes> Maps => error is null ? run.Maps : [];
+    public IReadOnlyCollection<MapIndexes> Maps => KeepsWrites ? run.Maps : [];
 
     /// <summary>The first key that the transaction has read, as text for an error message.</summary>
     public string Subject => reads.Set.Conditions is [{ } first, ..] ? KeyText.Of(first.Range.Start) : "";
+
+    private bool KeepsWrites => error is null && !reads.IsRolledBack;
 
     /// <summary>
     /// Returns the keys and ranges that the commit both reads and writes. Two concurrent commits that share one of them

@@ -145,7 +145,12 @@ internal sealed class CommitCall : IDisposable
     /// <returns>The commit, or null if this run is discarded and the next one may start.</returns>
     private async ValueTask<Commit?> TryBuildAsync(TransactionReads reads)
     {
-        LoomTransaction builder = new(reads) { Fence = call.Loop.Fence, Tag = call.Loop.NewTag?.Invoke() };
+        LoomTransaction builder = new(reads)
+        {
+            Fence = call.Loop.Fence,
+            Tag = call.Loop.NewTag?.Invoke(),
+            AllowsRollback = call.Loop.AllowsRollback,
+        };
         ExceptionDispatchInfo? error = null;
         try
         {

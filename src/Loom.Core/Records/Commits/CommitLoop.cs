@@ -46,6 +46,12 @@ internal readonly record struct CommitLoop(
     public bool IsFresh { get; init; }
 
     /// <summary>
+    /// Whether the function may call <see cref="LoomTransaction.Rollback"/>. Only <c>CommitAsync</c> allows that. Any other
+    /// caller promises a write of its own, such as the completion of a job, and would report it as done.
+    /// </summary>
+    public bool AllowsRollback { get; init; }
+
+    /// <summary>
     /// Decides whether to retry a failed grant of the lease for a time to live, or a failed write of a map's shape.
     /// It returns the pause before the retry,
     /// or null to give up. Set it with a <see cref="Send"/> that retries too, as a job's does. By default such an error

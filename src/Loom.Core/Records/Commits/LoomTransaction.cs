@@ -15,7 +15,7 @@ namespace Loom;
 /// changed an object and not put it, or if a read is still under way.</para>
 /// A transaction may have 50,000 operations and 1.5 MiB by default. Its function may read 10,000 separate keys and
 /// ranges, and a range or query may have any number of keys. After the function has returned, every method throws
-/// <see cref="InvalidOperationException"/>. To abort the transaction, throw an exception.
+/// <see cref="InvalidOperationException"/>. To abort the transaction, throw an exception or call <see cref="Rollback"/>.
 /// </remarks>
 public sealed partial class LoomTransaction
 {
@@ -61,6 +61,9 @@ public sealed partial class LoomTransaction
     /// yet. The transaction's function then runs once more.
     /// </summary>
     internal bool LacksDate { get; set; }
+
+    /// <inheritdoc cref="CommitLoop.AllowsRollback"/>
+    internal bool AllowsRollback { get; init; }
 
     /// <summary>What <see cref="CommitLoop.NewTag"/> has made for this run of the function, or null.</summary>
     internal object? Tag { get; init; }
@@ -118,6 +121,56 @@ public sealed partial class LoomTransaction
         ArgumentNullException.ThrowIfNull(query);
         return Reads.RangeAsync(Reads.Store, query);
     }
+
+    /// <summary>
+    /// Discards all writes of this transaction, so that its function can return a result, such as "sold out", and apply
+    /// nothing. Call it just before the <c>return</c>, because each further read or write throws.
+    /// </summary>
+    /// <remarks>
+    /// The result is as reliable as that of a commit. If the function has read stale data, it runs again, and that run
+    /// may commit. A call in a helper method rolls back the whole transaction, including the writes of its caller.
+    /// </remarks>
+    /// <exception cref="InvalidOperationException">
+    /// The function is not that of <c>CommitAsync</c>. Calls such as <c>UpdateAsync</c>, <c>SaveChangesAsync</c> and a
+    /// job's <c>CompleteAsync</c> add writes of their own, and cannot report a rollback. Throw an exception there.
+    /// </exception>
+    /// <example>
+    /// <code>
+    /// bool isReserved = await store.CommitAsync(async t =>
+    /// {
+    ///     foreach (string key in new[] { "stock/apple", "stock/pear" })
+    ///     {
+    ///         if (await t.UpdateAsync&lt;int&gt;(key, count => count - 1) &lt; 0)
+    ///         {
+    ///             t.Rollback();
+    ///             return false;
+    ///         }
+    ///     }
+    ///
+    ///     return true;
+    /// });
+    /// </code>
+    /// </example>
+    public void Rollback()
+    {
+        lock (Reads.Gate)
+        {
+            if (!AllowsRollback)
+            {
+                throw Reads.Refuse(TransactionErrors.CannotRollBack());
+            }
+
+            Reads.RollBack();
+        }
+    }
+
+    /// <summary>
+    /// Declares that the next <c>return</c> is meant to commit the writes so far, although it skips later ones. Without
+    /// this call or <see cref="Rollback"/>, the compiler rejects such a <c>return</c> (LOOMTXN003).
+    /// </summary>
+    /// <remarks>It commits nothing itself. If the function throws afterwards, nothing is applied.</remarks>
+    /// <exception cref="InvalidOperationException">The transaction was rolled back, or its function has returned.</exception>
+    public void KeepWrites() => Reads.ThrowIfEnded();
 
     /// <summary>Adds a write. It may be a nested transaction with conditions of its own.</summary>
     internal void Add(Operation write)

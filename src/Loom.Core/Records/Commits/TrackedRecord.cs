@@ -46,5 +46,10 @@ internal sealed class TrackedRecord<T>(T value, ILoomSerializer<T> serializer) :
             ? TypeFacts.NameOf(typeof(T)) + path
             : null;
 
+    public override TrackedValue? Snapshot() =>
+        FormatOf(serializer).TryWrite(value!) is { } now
+            ? new TrackedRecord<T>(value, serializer) { Bytes = now }
+            : null;
+
     private object CreateCopy() => (Restore is null ? serializer.Deserialize(Bytes) : Restore())!;
 }
