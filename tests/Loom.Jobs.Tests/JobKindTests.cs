@@ -297,6 +297,33 @@ internal sealed partial class JobKindTests
         await host.StopAsync();
     }
 
+    [Test]
+    [Needs(Need.Memory)]
+    public async Task The_jobs_of_a_moved_class_are_logged_with_the_attribute_that_runs_them()
+    {
+        await using SuiteStore test = new();
+        using RecordedLog log = new(LogLevel.Warning);
+        JobQueue jobs = new(test.Store, "default");
+        await jobs.EnqueueAsync(new CreateVm("a"));
+        using IHost moved = await StartAsync(test, loom =>
+            loom.AddJobHandler<Newer<MovedVm>>().Services.AddSingleton<ILoggerFactory>(log)
+        );
+
+        await test.RunJobsAsync(TimeSpan.FromMinutes(30));
+        Assert.That(
+            log.Lines,
+            Has.One.Contains("give it [JobKind(\"vm.create\")]").And.One.Contains("1 jobs in default")
+        );
+        Assert.That(calls, Is.Empty);
+
+        // The class now has that attribute. The host that still lacks it no longer warns.
+        using IHost advised = await StartAsync(test, loom => loom.AddJobHandler<Newer<CreateVm>>());
+        await test.RunJobsAsync(TimeSpan.FromHours(2));
+        Assert.That(calls, Is.EqualTo((string[])["new"]));
+        Assert.That(log.Lines, Has.One.Contains("JobKind"));
+        await Task.WhenAll(moved.StopAsync(), advised.StopAsync());
+    }
+
     private async Task<IHost> StartAsync(SuiteStore test, Action<LoomBuilder> add)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = "Development" });
@@ -315,6 +342,8 @@ internal sealed partial class JobKindTests
 
     [JobKind("vm.create")]
     private sealed record CreateVm(string Name);
+
+    private sealed record MovedVm(string Name);
 
     [JobKind("vm.delete")]
     private sealed record DeleteVm(string Name);

@@ -135,6 +135,20 @@ internal static partial class JobLog
     public static partial void SignalsUnread(this ILogger log, string job, string queue, int count);
 
     [LoggerMessage(
+        3119,
+        LogLevel.Warning,
+        "No running worker has a handler for the kind '{Kind}', so {Count} jobs in {Queue} keep waiting. If the class of their payload was moved or renamed, give it {Attribute}. Otherwise start a worker for that kind, or cancel the jobs. This worker handles: {Handled}."
+    )]
+    public static partial void KindWithoutHandler(
+        this ILogger log,
+        string kind,
+        int count,
+        string queue,
+        string attribute,
+        string handled
+    );
+
+    [LoggerMessage(
         3190,
         LogLevel.Warning,
         "No living worker can run the payload of the kind {Kind} that a newer version has stored for the schedule {Schedule} in {Queue}. This worker enqueues the payload of its own definition. To store that definition, raise JobScheduleOptions.Version."

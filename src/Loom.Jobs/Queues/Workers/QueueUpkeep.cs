@@ -25,6 +25,7 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
 
     private readonly Scheduler scheduler = new(worker);
     private readonly JobLook look = new(worker);
+    private readonly UnhandledKinds unhandled = new(worker);
 
     // The key from which to read the next page of timers, while more are due than fit into one page.
     private byte[]? cursor;
@@ -112,6 +113,7 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
         await Task.WhenAll(ids.Select(id => NoteRefusalAsync(look.RunAsync(id, [.. timers[id]], now, stop))))
             .ConfigureAwait(false);
         await NoteRefusalAsync(worker.Ids.TrimAsync(now, stop)).ConfigureAwait(false);
+        await NoteRefusalAsync(unhandled.ReportAsync(now, stop)).ConfigureAwait(false);
         if (refusal is { } last && refusedUntil is null)
         {
             worker.Log.TimersRefused(worker.Keys.Queue, last.Message);
@@ -121,7 +123,7 @@ internal sealed class QueueUpkeep(WorkerParts worker, QueueWatch watch)
         refusal = null;
         return ids.Length > 0 || cursor is not null || worker.Ids.NeedsCheck
             ? now
-            : ((DateTimeOffset?[])[schedule, worker.View.FirstTimer, refusedUntil]).Min();
+            : ((DateTimeOffset?[])[schedule, worker.View.FirstTimer, refusedUntil, unhandled.NextCheck]).Min();
     }
 
     private async Task NoteRefusalAsync(Task work)

@@ -40,6 +40,7 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     // The id of the busy job that is suspected of crashes. There is at most one, so that a crash tells the suspects
     // apart (rule J4).
     private string? suspect;
+    private bool hasSeenOtherKinds;
 
     /// <summary>Advances when the worker may be able to claim another job.</summary>
     public AsyncStateTracker JobsChanged { get; } = new();
@@ -71,6 +72,22 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
 
     /// <summary>Whether this worker is claiming, running or ending any job.</summary>
     public bool HasBusyJobs => Locked(() => busy.Count > 0);
+
+    /// <summary>
+    /// Whether a job of a kind that this worker does not take has become ready, or was ready when a worker ended, since the
+    /// last call of <see cref="CountOtherKinds"/>.
+    /// </summary>
+    public bool HasSeenOtherKinds => Locked(() => hasSeenOtherKinds);
+
+    /// <summary>Returns the kinds of ready jobs that this worker does not take, each with the number of its jobs.</summary>
+    public KeyValuePair<string, int>[] CountOtherKinds()
+    {
+        lock (gate)
+        {
+            hasSeenOtherKinds = false;
+            return [.. mirror.Jobs.All.Where(IsOfOtherKind).CountBy(job => job.Record.Kind!)];
+        }
+    }
 
     /// <summary>Returns whether this worker is claiming, running or ending a job.</summary>
     public bool IsBusy(string id) => Locked(() => busy.ContainsKey(id));
@@ -379,7 +396,14 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
     /// </summary>
     private void Check(string id)
     {
-        bool needsLook = mirror.Jobs.Find(id) switch
+        StoredJob? job = mirror.Jobs.Find(id);
+        if (!hasSeenOtherKinds && job is not null && IsOfOtherKind(job))
+        {
+            hasSeenOtherKinds = true;
+            UpkeepChanged.TryAdvance();
+        }
+
+        bool needsLook = job switch
         {
             { Record.Kind: null } => true,
             { State: JobState.Running, Record.WorkerId: var worker } => worker == workerId
@@ -392,6 +416,9 @@ internal sealed class QueueView(JobKeys keys, long workerId, IReadOnlyCollection
             toLookAt.Add(id);
         }
     }
+
+    private bool IsOfOtherKind(StoredJob job) =>
+        job is { State: JobState.Waiting, Record.Kind: { } kind } && kinds?.Contains(kind) == false;
 
     private bool IsForWorker(StoredJob job) =>
         job.Record is { Kind: { } kind, IsInDoubt: false } record
