@@ -47,7 +47,7 @@ internal static class Rules
         "{0} logs again in each replay. Use job.Logger."
     );
 
-    public static readonly DiagnosticDescriptor StepSetsVariable = Warning(
+    public static readonly DiagnosticDescriptor StepSetsVariable = Error(
         7,
         "A step sets a variable of its workflow",
         "This step's change of '{0}' is lost, because {1}. Return the value from the step, or make the change in the workflow."

@@ -17,17 +17,38 @@ internal sealed class StepVariables(WorkflowCode code)
         {
             foreach (IOperation write in step.Parts)
             {
-                IOperation? target = TargetOf(write);
-                if (
-                    step.WorkflowVariableOf(target) is { } variable
-                    && code.Source.UsesOf(variable).Exists(use => IsOtherCode(use, step))
-                )
+                ISymbol? variable = TargetsOf(write, step)
+                    .Select(step.WorkflowVariableOf)
+                    .FirstOrDefault(one =>
+                        one is not null && code.Source.UsesOf(one).Exists(use => IsOtherCode(use, step))
+                    );
+                if (variable is not null)
                 {
                     yield return Rules.StepSetsVariable.At(write, variable.Name, "a replay skips the step");
                 }
             }
         }
     }
+
+    /// <summary>Returns what an operation changes: directly, in a helper, or through a second reference to an object.</summary>
+    private IEnumerable<IOperation?> TargetsOf(IOperation write, StepFunction step)
+    {
+        // The parts of the step include the methods of the workflow itself, so such a call counts only for its arguments.
+        IOperation[] objects = [.. code.Source.ObjectsChangedBy(write, _ => true).Where(one => !IsThis(one))];
+        IEnumerable<IOperation?> aliased = objects
+            .Select(StartOf)
+            .Where(one =>
+                one is ILocalReferenceOperation { Type.IsReferenceType: true } && step.WorkflowVariableOf(one) is null
+            )
+            .Select(one => OriginOf(one) ?? CollectionOf(one));
+        return objects.Concat(aliased).Prepend(TargetOf(write));
+    }
+
+    private static IOperation? CollectionOf(IOperation item) =>
+        item.Loops()
+            .OfType<IForEachLoopOperation>()
+            .FirstOrDefault(loop => loop.Locals.Any(one => AreSame(one, SymbolOf(item))))
+            ?.Collection;
 
     private static bool IsOtherCode(IOperation use, StepFunction step) =>
         !step.Parts.Contains(use) && use.Root() is not IConstructorBodyOperation;

@@ -22,6 +22,10 @@ internal static class OperationTree
     public static IEnumerable<IOperation> PartsInFunction(this IOperation operation) =>
         operation.IsFunction() ? [] : operation.ChildOperations.SelectMany(PartsInFunction).Prepend(operation);
 
+    /// <summary>Returns the operations of a function, without the code of the functions that it declares.</summary>
+    public static IEnumerable<IOperation> PartsOfBody(this IOperation function) =>
+        function.ChildOperations.SelectMany(PartsInFunction);
+
     public static IOperation Root(this IOperation operation) => operation.Ancestors().LastOrDefault() ?? operation;
 
     /// <summary>Returns the innermost lambda, local function or member that contains an operation.</summary>
@@ -33,8 +37,13 @@ internal static class OperationTree
 
     /// <summary>Returns the method whose code this is, or null for other code, such as an initializer.</summary>
     public static IMethodSymbol? Method(this IOperation function) =>
-        (function as IAnonymousFunctionOperation)?.Symbol
-        ?? function.SemanticModel?.GetDeclaredSymbol(function.Syntax) as IMethodSymbol;
+        function switch
+        {
+            IAnonymousFunctionOperation lambda => lambda.Symbol,
+            ILocalFunctionOperation local => local.Symbol,
+            { Parent: null } => function.SemanticModel?.GetDeclaredSymbol(function.Syntax) as IMethodSymbol,
+            _ => null,
+        };
 
     public static bool Contains(this IOperation outer, IOperation inner) =>
         outer == inner || inner.Ancestors().Contains(outer);

@@ -43,6 +43,23 @@ internal sealed class ProjectSource(SemanticModel file, CancellationToken token)
     public IOperation? CalleeOf(IInvocationOperation call) =>
         call.TargetMethod.MethodKind == MethodKind.DelegateInvoke ? BodyOf(call.Instance) : BodyOf(call.TargetMethod);
 
+    /// <summary>Returns the code that a call may run. For an interface, that is each implementation in the project.</summary>
+    public IEnumerable<IOperation> CalleesOf(IInvocationOperation call)
+    {
+        IMethodSymbol method = call.TargetMethod.OriginalDefinition;
+        if (method.ContainingType?.TypeKind != TypeKind.Interface || WorkflowApi.IsOfDotNet(method.ContainingType))
+        {
+            return CalleeOf(call) is { } callee ? [callee] : [];
+        }
+
+        return file
+            .Compilation.GetSymbolsWithName(method.Name, SymbolFilter.Member, token)
+            .OfType<IMethodSymbol>()
+            .Where(candidate => Implements(candidate, method))
+            .Select(BodyOf)
+            .OfType<IOperation>();
+    }
+
     /// <summary>Returns the expressions that name a variable, or that call or name a method.</summary>
     public List<IOperation> UsesOf(ISymbol symbol)
     {
@@ -101,6 +118,55 @@ internal sealed class ProjectSource(SemanticModel file, CancellationToken token)
 
         return [PathOf(TargetOf(write))];
     }
+
+    /// <summary>
+    /// Returns the variables and members whose objects an operation changes. Unlike <see cref="PathsChangedBy"/>, it follows
+    /// an object into each method of the project that gets it, as an argument or as <c>this</c>.
+    /// </summary>
+    /// <param name="write">The operation.</param>
+    /// <param name="counts">Says which assignments and calls count as a change.</param>
+    public IEnumerable<IOperation> ObjectsChangedBy(IOperation write, Func<IOperation, bool> counts) =>
+        ObjectsChangedBy(write, counts, []);
+
+    private IEnumerable<IOperation> ObjectsChangedBy(
+        IOperation write,
+        Func<IOperation, bool> counts,
+        HashSet<IOperation> seen
+    )
+    {
+        if (TargetOf(write) is { } target && counts(write))
+        {
+            IOperation? owner = write is IInvocationOperation or IMethodReferenceOperation
+                ? target
+                : (target as IMemberReferenceOperation)?.Instance
+                    ?? (target as IArrayElementReferenceOperation)?.ArrayReference;
+            return owner is null ? [] : [owner];
+        }
+
+        if (write is not IInvocationOperation call || CalleeOf(call) is not { } body || !seen.Add(body))
+        {
+            return [];
+        }
+
+        IOperation[] changed =
+        [
+            .. body.Descendants().SelectMany(part => ObjectsChangedBy(part, counts, seen)).Select(StartOf),
+        ];
+        return call
+            .Arguments.Where(argument =>
+                argument.Value.Type?.IsReferenceType == true
+                && changed.Any(one => AreSame(SymbolOf(one), argument.Parameter))
+            )
+            .Select(argument => argument.Value.Unwrapped())
+            .Append(changed.Any(IsThis) ? call.Instance : null)
+            .OfType<IOperation>();
+    }
+
+    private static bool Implements(IMethodSymbol candidate, IMethodSymbol method) =>
+        candidate
+            .ContainingType.AllInterfaces.SelectMany(type => type.GetMembers(method.Name))
+            .Where(member => AreSame(member, method))
+            .Any(member => AreSame(candidate.ContainingType.FindImplementationForInterfaceMember(member), candidate));
 
     private static ISymbol? NamedBy(IOperation use) =>
         (use as IInvocationOperation)?.TargetMethod ?? (use as IMemberReferenceOperation)?.Member ?? SymbolOf(use);

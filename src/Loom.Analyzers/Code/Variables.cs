@@ -71,6 +71,16 @@ internal static class Variables
             _ => [],
         };
 
+    /// <summary>Returns the expression at the start of a path: <c>order</c> for <c>order.Lines[0]</c>.</summary>
+    public static IOperation StartOf(IOperation value) =>
+        value switch
+        {
+            IConversionOperation conversion => StartOf(conversion.Operand),
+            IArrayElementReferenceOperation element => StartOf(element.ArrayReference),
+            IMemberReferenceOperation { Instance: { } owner } => StartOf(owner),
+            _ => value,
+        };
+
     /// <summary>Returns the expression whose value an operation changes, or null if it changes none.</summary>
     public static IOperation? TargetOf(IOperation write) =>
         write switch

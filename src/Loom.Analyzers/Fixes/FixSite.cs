@@ -1,4 +1,5 @@
 using Loom.Analyzers.Code;
+using Loom.Analyzers.Transactions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Microsoft.CodeAnalysis.Operations;
@@ -19,6 +20,11 @@ internal sealed class FixSite(SemanticModel model, IOperation operation, Workflo
     /// The name of the job here. Where there is none, a fix that needs it does not compile, and is not offered.
     /// </summary>
     public string Job => model.LookupSymbols(Position).FirstOrDefault(one => IsContext(TypeOf(one)))?.Name ?? "job";
+
+    /// <summary>The expression for the transaction here.</summary>
+    public string Transaction =>
+        model.LookupSymbols(Position).FirstOrDefault(one => !one.IsStatic && StoreApi.IsTransaction(TypeOf(one)))?.Name
+        ?? "LoomTransaction.Current?";
 
     private int Position => operation.Syntax.SpanStart;
 

@@ -18,6 +18,10 @@ internal sealed class DroppedTaskTests
             public static Task PublishAsync(string key) => DebitAsync(LoomTransaction.Current!, key);
 
             public static async void Publish(string key) => await PublishAsync(key);
+
+            public static void Announce(string key) => _ = PublishAsync(key);
+
+            public static void Log() => _ = Task.Delay(1);
         }
         """;
 
@@ -30,6 +34,7 @@ internal sealed class DroppedTaskTests
         "foreach (string key in keys) { await Bank.DebitAsync(t, key); }"
     )]
     [TestCase("keys.ForEach(Bank.Publish);", "foreach (string key in keys) { await Bank.PublishAsync(key); }")]
+    [TestCase("""Bank.Announce("ann");""", """Bank.Log(); await Bank.PublishAsync("ann");""")]
     [TestCase("""Bank.Publish("ann");""", """await Bank.PublishAsync("ann");""")]
     [TestCase("""Bank.DebitAsync(t, "ann");""", """await Bank.DebitAsync(t, "ann");""")]
     [TestCase("""_ = Bank.PublishAsync("ann");""", """await Bank.PublishAsync("ann");""")]

@@ -1,9 +1,10 @@
 using Loom.Analyzers.Tests.Support;
+using Microsoft.CodeAnalysis;
 using NUnit.Framework;
 
 namespace Loom.Analyzers.Tests;
 
-/// <summary>Goal: a function that changes a record as with EF Core, and writes nothing, gets a warning.</summary>
+/// <summary>Goal: a function that changes a record as with EF Core, and writes nothing, does not compile.</summary>
 internal sealed class ForgottenPutTests
 {
     private const string Types = """
@@ -22,13 +23,17 @@ internal sealed class ForgottenPutTests
     [TestCase("""ann!.Tags.Add("new"); ann.Visits += 1;""")]
     public async Task After_the_advice_the_change_is_stored(string change)
     {
-        Assert.That((await Commit(change).ErrorsAsync()).Select(one => one.Id), Is.EqualTo(["LOOMTXN002"]));
+        Assert.That(
+            (await Commit(change).ErrorsAsync()).Select(one => (one.Id, one.Severity)),
+            Is.EqualTo([("LOOMTXN002", DiagnosticSeverity.Error)])
+        );
 
         Source right = Commit($"""{change} t.Put("ann", ann);""");
         Assert.That(await right.ErrorsAsync(), Is.Empty);
         Assert.That(await right.RunAsync(), Is.EqualTo(1));
     }
 
+    [TestCase("ann!.Visits++; t.Rollback();")]
     [TestCase("int visits = ann!.Visits; visits++;")]
     [TestCase("""ann!.Visits--; if (ann.Visits < 0) { return; } t.Put("ann", ann);""")]
     [TestCase("ann!.Visit(); Customer.Save(ann);")]

@@ -156,7 +156,7 @@ internal sealed class InputTests
         Assert.That(await Snippet.Of(body).AnalyzeAsync(), Is.Empty);
 
     [TestCase(
-        "warning 7",
+        "error 7",
         """Mail mail = new(); await job.StepAsync("a", mail, async (m, _) => { m.To = await shop.DoAsync("a"); }); job.SetResult(mail);"""
     )]
     [TestCase(
@@ -194,7 +194,7 @@ internal sealed class InputTests
             """Queue<string> inbox = []; job.OnSignal<Message>(one => inbox.Enqueue(one.Text)); await PauseAsync(job); await Task.WhenAll(job.StepAsync("a", _ => shop.DoAsync(inbox.Dequeue())), PauseAsync(job, "b")); job.SetResult(inbox);"""
         );
 
-        Assert.That(await wrong.FindingsAsync(), Is.EqualTo("warning 7, error 15"));
+        Assert.That(await wrong.FindingsAsync(), Is.EqualTo("error 7, error 15"));
         Assert.That((await wrong.AnalyzeAsync())[1].ToString(), Does.Contain("Change it in the workflow"));
         Assert.That(await wrong.OffersAsync(finding: 1), Is.Empty);
     }

@@ -53,6 +53,30 @@ internal sealed class Snippet(Document document)
             .Where(path => IsNeeded(path) || further.Contains(Path.GetFileNameWithoutExtension(path)))
             .Select(path => MetadataReference.CreateFromFile(path));
 
+    /// <summary>Returns the file of a finding as each of its fixes leaves it.</summary>
+    public static async Task<List<Document>> ApplyFixesAsync(Project project, Diagnostic finding)
+    {
+        List<CodeAction> offers = [];
+        CodeFixes fixes = new();
+        Document file = project.GetDocument(finding.Location.SourceTree)!;
+        if (fixes.FixableDiagnosticIds.Contains(finding.Id))
+        {
+            await fixes.RegisterCodeFixesAsync(
+                new CodeFixContext(file, finding, (offer, _) => offers.Add(offer), default)
+            );
+        }
+
+        ImmutableArray<CodeActionOperation>[] changes = await Task.WhenAll(
+            offers.Select(offer => offer.GetOperationsAsync(default))
+        );
+        return
+        [
+            .. changes.Select(one =>
+                one.OfType<ApplyChangesOperation>().Single().ChangedSolution.GetDocument(file.Id)!
+            ),
+        ];
+    }
+
     public static Snippet Of(
         string body,
         string handler = "IWorkflow<Order>",
@@ -155,28 +179,10 @@ internal sealed class Snippet(Document document)
         ];
     }
 
-    private async Task<List<Snippet>> OffersAsync(Diagnostic finding)
-    {
-        List<CodeAction> offers = [];
-        WorkflowFixes fixes = new();
-        if (fixes.FixableDiagnosticIds.Contains(finding.Id))
-        {
-            Document file = document.Project.GetDocument(finding.Location.SourceTree)!;
-            await fixes.RegisterCodeFixesAsync(
-                new CodeFixContext(file, finding, (offer, _) => offers.Add(offer), default)
-            );
-        }
-
-        ImmutableArray<CodeActionOperation>[] changes = await Task.WhenAll(
-            offers.Select(offer => offer.GetOperationsAsync(default))
-        );
-        return
-        [
-            .. changes.Select(one => new Snippet(
-                one.OfType<ApplyChangesOperation>().Single().ChangedSolution.GetDocument(document.Id)!
-            )),
-        ];
-    }
+    private async Task<List<Snippet>> OffersAsync(Diagnostic finding) =>
+        (await ApplyFixesAsync(document.Project, finding)).ConvertAll(one => new Snippet(
+            one.Project.GetDocument(document.Id)!
+        ));
 
     // Each snippet binds its references anew, so it gets only those that it needs.
     private static bool IsNeeded(string path) =>

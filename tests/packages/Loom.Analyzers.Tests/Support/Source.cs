@@ -10,7 +10,7 @@ using NUnit.Framework;
 namespace Loom.Analyzers.Tests.Support;
 
 /// <summary>A small application without workflows: a method that gets a store, and its types in a second file.</summary>
-internal sealed class Source(string body, string types = "")
+internal sealed class Source
 {
     private const string Usings = """
         global using System;
@@ -26,32 +26,46 @@ internal sealed class Source(string body, string types = "")
         global using Loom.Jobs;
         """;
 
-    private static readonly CSharpParseOptions Language = new(LanguageVersion.Preview);
+    private static readonly Project Empty = new AdhocWorkspace()
+        .AddProject("Application", LanguageNames.CSharp)
+        .WithCompilationOptions(
+            new CSharpCompilationOptions(
+                OutputKind.DynamicallyLinkedLibrary,
+                nullableContextOptions: NullableContextOptions.Enable
+            )
+        )
+        .WithParseOptions(new CSharpParseOptions(LanguageVersion.Preview))
+        .AddMetadataReferences(
+            Snippet.References(
+                "System.Collections.Immutable",
+                "System.ComponentModel.Annotations",
+                "System.Memory",
+                "System.Linq.Expressions",
+                "System.Text.Json"
+            )
+        )
+        .AddDocument("Usings.cs", Usings)
+        .Project;
 
-    private static readonly CSharpCompilation Empty = CSharpCompilation.Create(
-        "Application",
-        [CSharpSyntaxTree.ParseText(Usings, Language)],
-        Snippet.References(
-            "System.Collections.Immutable",
-            "System.ComponentModel.Annotations",
-            "System.Memory",
-            "System.Linq.Expressions",
-            "System.Text.Json"
-        ),
-        new(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable)
-    );
+    private readonly Project project;
 
-    private readonly CSharpCompilation compilation = Empty.AddSyntaxTrees(
-        CSharpSyntaxTree.ParseText(
-            $$"""public static class Program { public static async Task<object?> RunAsync(ILoomStore store) { {{body}} return null; } }""",
-            Language
-        ),
-        CSharpSyntaxTree.ParseText(types, Language)
-    );
+    public Source(string body, string types = "")
+        : this(
+            Empty
+                .AddDocument(
+                    "Program.cs",
+                    $$"""public static class Program { public static async Task<object?> RunAsync(ILoomStore store) { {{body}} return null; } }"""
+                )
+                .Project.AddDocument("Types.cs", types)
+                .Project
+        ) { }
+
+    private Source(Project project) => this.project = project;
 
     /// <summary>Returns the errors of the analyzers, in the order of the text. Fails if the code does not compile.</summary>
     public async Task<Diagnostic[]> ErrorsAsync()
     {
+        Compilation compilation = (await project.GetCompilationAsync())!;
         ImmutableArray<Diagnostic> all = await compilation
             .WithAnalyzers([new TransactionAnalyzer(), new InitializerAnalyzer()])
             .GetAllDiagnosticsAsync();
@@ -61,15 +75,33 @@ internal sealed class Source(string body, string types = "")
                 one.Severity == DiagnosticSeverity.Error || one.Id is "AD0001" or "LOOMTXN002"
             )
             .ToLookup(one => one.Id.StartsWith("LOOM", StringComparison.Ordinal));
-        Assert.That(byIsOurs[false], Is.Empty, types);
+        Assert.That(byIsOurs[false], Is.Empty, string.Join("\n", compilation.SyntaxTrees.Skip(1)));
         return [.. byIsOurs[true].OrderBy(one => one.Location.SourceSpan.Start)];
+    }
+
+    /// <summary>Returns the result of each fix that is offered for the application's only error, which must have this id.</summary>
+    public async Task<List<Source>> OffersAsync(string id)
+    {
+        Diagnostic[] errors = await ErrorsAsync();
+        Assert.That(errors.Select(one => (one.Id, one.Severity)), Is.EqualTo([(id, DiagnosticSeverity.Error)]));
+        List<Document> offers = await Snippet.ApplyFixesAsync(project, errors[0]);
+        return offers.ConvertAll(one => new Source(one.Project));
+    }
+
+    /// <summary>Applies a fix of the application's only error, checks that no error is left, and runs the result.</summary>
+    public async Task<object?> FixAndRunAsync(string id, int offer = 0)
+    {
+        List<Source> offers = await OffersAsync(id);
+        Assert.That(offers, Has.Count.GreaterThan(offer));
+        Assert.That(await offers[offer].ErrorsAsync(), Is.Empty);
+        return await offers[offer].RunAsync();
     }
 
     /// <summary>Runs the method on an empty test store, and returns its result.</summary>
     public async Task<object?> RunAsync()
     {
         using MemoryStream image = new();
-        Assert.That(compilation.Emit(image).Success);
+        Assert.That((await project.GetCompilationAsync())!.Emit(image).Success);
         MethodInfo run = Assembly.Load(image.ToArray()).GetType("Program")!.GetMethod("RunAsync")!;
         await using LoomTestStore test = new();
         return await (Task<object?>)run.Invoke(null, [test.Store])!;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Composition;
 using Loom.Analyzers.Checks;
+using Loom.Analyzers.Transactions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CodeActions;
 using Microsoft.CodeAnalysis.CodeFixes;
@@ -8,11 +9,11 @@ using Microsoft.CodeAnalysis.CodeFixes;
 namespace Loom.Analyzers.Fixes;
 
 /// <summary>
-/// Offers the code fixes for a finding of <see cref="WorkflowAnalyzer"/>. A fix is offered only for code whose meaning
-/// is clear, and only if its result compiles.
+/// Offers the code fixes for a finding of <see cref="WorkflowAnalyzer"/> or <see cref="TransactionAnalyzer"/>. A fix
+/// is offered only for code whose meaning is clear, and only if its result compiles.
 /// </summary>
 [ExportCodeFixProvider(LanguageNames.CSharp), Shared]
-public sealed class WorkflowFixes : CodeFixProvider
+public sealed class CodeFixes : CodeFixProvider
 {
     private static readonly Dictionary<string, Func<FixSite, IEnumerable<Fix>>> FixesByRule = new()
     {
@@ -31,6 +32,10 @@ public sealed class WorkflowFixes : CodeFixProvider
         [Rules.HiddenFailure.Id] = CatchFixes.CatchFailure,
         [Rules.ServiceValue.Id] = InputFixes.RecordValue,
         [Rules.SkippedUndo.Id] = CatchFixes.RunUndos,
+        [TransactionRules.EarlyReturn.Id] = TransactionFixes.OfEarlyReturn,
+        [TransactionRules.OutsideObject.Id] = TransactionFixes.ReadInside,
+        [TransactionRules.AssignmentAsResult.Id] = UpdateFixes.ReturnRecord,
+        [TransactionRules.StaleCopy.Id] = UpdateFixes.ReplacePut,
     };
 
     public override ImmutableArray<string> FixableDiagnosticIds => [.. FixesByRule.Keys];

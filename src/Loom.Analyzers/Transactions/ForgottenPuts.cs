@@ -1,7 +1,9 @@
+using Loom.Analyzers.Checks;
+using Loom.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
 
-namespace Loom.Analyzers.Checks;
+namespace Loom.Analyzers.Transactions;
 
 /// <summary>
 /// Finds a function that changes a record and has no write at all, as one would with EF Core's change tracking. The commit cannot
@@ -9,10 +11,11 @@ namespace Loom.Analyzers.Checks;
 /// </summary>
 internal static class ForgottenPuts
 {
-    /// <summary>Returns the first change of an object that a function has read, if no path of that function writes.</summary>
+    /// <summary>Reports the first change of an object that a function has read, if no path of that function writes.</summary>
     /// <param name="function">A lambda, local function or method.</param>
     /// <param name="transaction">Its parameter of the type LoomTransaction.</param>
-    public static (IOperation Change, ILocalSymbol Record)? Find(IOperation function, IParameterSymbol transaction)
+    /// <param name="source">The project, with the methods that the function calls on its objects.</param>
+    public static Diagnostic? Check(IOperation function, IParameterSymbol transaction, ProjectSource source)
     {
         IOperation[] parts = [.. function.Descendants()];
         IParameterReferenceOperation[] uses =
@@ -33,16 +36,20 @@ internal static class ForgottenPuts
         IOperation[] results = [.. queries, .. variables.Where(one => Has(one, queries)).SelectMany(KeptMentionsOf)];
         foreach (IVariableDeclaratorOperation variable in variables.Where(one => one.Symbol.Type.IsReferenceType))
         {
-            IOperation source = (variable.Parent as IForEachLoopOperation)?.Collection ?? variable;
+            IOperation origin = (variable.Parent as IForEachLoopOperation)?.Collection ?? variable;
             bool isRecord =
                 Has(variable, gets)
-                || (recordTypes.Any(type => IsSame(type, variable.Symbol.Type)) && Has(source, results));
+                || (recordTypes.Any(type => IsSame(type, variable.Symbol.Type)) && Has(origin, results));
             if (
                 isRecord
                 && KeptMentionsOf(variable).Select(ChangeOf).FirstOrDefault(one => one is not null) is { } change
             )
             {
-                return (change, variable.Symbol);
+                // A method whose code is unknown may only check the object. Another helper may write without a parameter.
+                bool isCertain =
+                    source.ObjectsChangedBy(change, _ => true).Any()
+                    && !parts.OfType<IInvocationOperation>().Any(new TransactionCode(source).Writes);
+                return TransactionRules.NotPut.At(change, isCertain, variable.Symbol.Name);
             }
         }
 

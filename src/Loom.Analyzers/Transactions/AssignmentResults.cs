@@ -1,0 +1,53 @@
+using Loom.Analyzers.Checks;
+using Loom.Analyzers.Code;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Operations;
+using static Loom.Analyzers.Code.Variables;
+
+namespace Loom.Analyzers.Transactions;
+
+/// <summary>
+/// Finds an update such as <c>topic => topic.Draft = new Topic()</c>. It looks like a change of one property. But if the
+/// assigned value has the record's type, C# makes it the function's result, and the update stores it as the whole record.
+/// </summary>
+internal static class AssignmentResults
+{
+    public static IEnumerable<Diagnostic> Check(IInvocationOperation call, ProjectSource source)
+    {
+        if (
+            !call.TargetMethod.Name.StartsWith("Update", StringComparison.Ordinal)
+            || !StoreApi.IsOfLoom(call.TargetMethod)
+            || call.Argument("update") is not { } update
+            || source.BodyOf(update) is not { } function
+            || function.Method() is not { ReturnsVoid: false, Parameters.Length: > 0 } method
+        )
+        {
+            return [];
+        }
+
+        IParameterSymbol record = method.Parameters[method.Parameters.Length - 1];
+        bool isInFile = function.Syntax.SyntaxTree == call.Syntax.SyntaxTree;
+        return function
+            .PartsOfBody()
+            .OfType<IReturnOperation>()
+            .Select(exit => exit.ReturnedValue)
+            .Where(result => result is not null && AssignsMemberOf(record, result))
+            .Select(result => TransactionRules.AssignmentAsResult.At(isInFile ? result! : update, record.Name));
+    }
+
+    private static bool AssignsMemberOf(IParameterSymbol record, IOperation? result) =>
+        result?.Unwrapped() switch
+        {
+            IConditionalOperation choice => AssignsMemberOf(record, choice.WhenTrue)
+                || AssignsMemberOf(record, choice.WhenFalse),
+            IConditionalAccessOperation { WhenNotNull: IAssignmentOperation } access => AreSame(
+                SymbolOf(StartOf(access.Operation)),
+                record
+            ),
+            (IAssignmentOperation or IIncrementOrDecrementOperation) and var write => TargetOf(write)
+                is { } target
+                    and not IParameterReferenceOperation
+                && Mentions(StartOf(target), record),
+            _ => false,
+        };
+}

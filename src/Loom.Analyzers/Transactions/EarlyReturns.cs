@@ -1,0 +1,173 @@
+using System.Globalization;
+using Loom.Analyzers.Checks;
+using Loom.Analyzers.Code;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Operations;
+using static Loom.Analyzers.Code.Variables;
+using static Loom.Analyzers.Transactions.StoreApi;
+
+namespace Loom.Analyzers.Transactions;
+
+/// <summary>
+/// Finds a <c>return</c> that commits one write and skips another which would have followed it. With EF Core such a return
+/// skips <c>SaveChanges</c> and stores nothing, but here it stores half an order.
+/// </summary>
+internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
+{
+    /// <param name="function">A lambda, local function or method that runs inside a transaction.</param>
+    public IEnumerable<Diagnostic> Check(IOperation function)
+    {
+        IOperation[] parts = [.. function.PartsOfBody()];
+        IReturnOperation[] exits =
+        [
+            .. parts.OfType<IReturnOperation>().Where(one => one is { IsImplicit: false, Kind: OperationKind.Return }),
+        ];
+        if (exits.Length == 0)
+        {
+            yield break;
+        }
+
+        IInvocationOperation[] writes = [.. parts.OfType<IInvocationOperation>().Where(code.Writes)];
+        Dictionary<IInvocationOperation, HashSet<IOperation>> after = writes.ToDictionary(one => one, LaterCode.After);
+        foreach (IReturnOperation exit in exits)
+        {
+            foreach (IInvocationOperation first in writes.Where(one => after[one].Contains(exit)))
+            {
+                if (
+                    SkippedBy(exit, writes).FirstOrDefault(after[first].Contains) is { } second
+                    && (!ReportsFailureOf(first, exit) || after[first].Contains(first))
+                    && !IsDecided(exit)
+                    && !IsAbortedByCallers(function)
+                )
+                {
+                    string advice = CannotRollBack(TransactionFunctionOf(exit))
+                        ? "throw an exception, or return before the first write"
+                        : "call t.Rollback() before it";
+                    yield return TransactionRules.EarlyReturn.At(exit, LineOf(first), LineOf(second), advice);
+                    break;
+                }
+            }
+        }
+    }
+
+    /// <summary>Returns the writes that another path makes in place of this return.</summary>
+    private static IEnumerable<IInvocationOperation> SkippedBy(IReturnOperation exit, IInvocationOperation[] writes)
+    {
+        HashSet<IOperation> later = LaterCode.After(exit);
+        IOperation[] alternatives = [.. AlternativesOf(exit, writes)];
+        return writes.Where(write => later.Contains(write) || alternatives.Any(one => one.Contains(write)));
+    }
+
+    /// <summary>
+    /// Returns the code that a return skips although it does not follow that return: the other branch of an <c>if</c> or a
+    /// <c>switch</c>, an earlier <c>if</c> that returns, and the <c>try</c> of a <c>catch</c>. It stops at a path with a write
+    /// of its own, because two branches that both write are two ways to do the work.
+    /// </summary>
+    private static IEnumerable<IOperation> AlternativesOf(IReturnOperation exit, IInvocationOperation[] writes)
+    {
+        foreach (IOperation part in exit.AncestorsInFunction().Prepend(exit))
+        {
+            if (part is ICatchClauseOperation { Parent: ITryOperation attempt })
+            {
+                yield return attempt.Body;
+            }
+            else if (part.Parent is IBlockOperation or ISwitchCaseOperation)
+            {
+                if (part == exit && writes.Any(exit.Contains))
+                {
+                    yield break;
+                }
+
+                foreach (IOperation earlier in part.Parent.ChildOperations.TakeWhile(one => one != part).Reverse())
+                {
+                    if (earlier is IConditionalOperation { WhenFalse: null } guard && EndsWithReturn(guard.WhenTrue))
+                    {
+                        yield return guard.WhenTrue;
+                    }
+                    else if (writes.Any(earlier.Contains))
+                    {
+                        yield break;
+                    }
+                }
+            }
+            else if (part.Parent is IConditionalOperation or ISwitchOperation)
+            {
+                foreach (IOperation other in part.Parent.ChildOperations.Skip(1).Where(one => one != part))
+                {
+                    yield return other;
+                }
+            }
+        }
+    }
+
+    private static bool EndsWithReturn(IOperation? branch) =>
+        branch is IReturnOperation
+        || (branch is IBlockOperation block && EndsWithReturn(block.Operations.LastOrDefault()));
+
+    /// <summary>
+    /// Recognizes <c>if (!await TryDebitAsync(t)) return false;</c>. The helper has then not written, or has an error of
+    /// its own.
+    /// </summary>
+    private static bool ReportsFailureOf(IInvocationOperation helper, IReturnOperation exit)
+    {
+        if (IsWrite(helper))
+        {
+            return false;
+        }
+
+        IOperation statement = helper.Statement();
+        ISymbol?[] results =
+        [
+            .. statement.Descendants().OfType<IVariableDeclaratorOperation>().Select(one => one.Symbol),
+            .. helper.AncestorsInFunction().OfType<IAssignmentOperation>().SelectMany(TargetsOf),
+        ];
+        IEnumerable<IOperation> choices = exit.AncestorsInFunction()
+            .Concat(exit.Statement().Parent!.ChildOperations.Where(exit.EndsAfter))
+            .Where(one => one is IConditionalOperation or ISwitchOperation);
+        return choices
+            .Select(choice => choice.ChildOperations.First())
+            .Any(test => test.Contains(helper) || results.Any(result => Mentions(test, result)));
+
+        static IEnumerable<ISymbol?> TargetsOf(IAssignmentOperation write) =>
+            write.Target.DescendantsAndSelf().Select(SymbolOf);
+    }
+
+    /// <summary>Returns whether each path to a return passes <c>Rollback</c> or <c>KeepWrites</c>.</summary>
+    private bool IsDecided(IReturnOperation exit)
+    {
+        IEnumerable<IOperation> passed = exit.AncestorsInFunction()
+            .Prepend(exit)
+            .SelectMany(part =>
+                part.Parent switch
+                {
+                    IBlockOperation or ISwitchCaseOperation => part
+                        .Parent.ChildOperations.TakeWhile(one => one != part)
+                        .Where(one => one is IExpressionStatementOperation or IVariableDeclarationGroupOperation),
+                    IConditionalOperation choice => [choice.Condition],
+                    _ => [],
+                }
+            );
+
+        // A helper that writes rolls back only after its own failure, so it counts only for the return that tests it.
+        return passed
+            .Append(exit)
+            .SelectMany(one => one.PartsInFunction())
+            .OfType<IInvocationOperation>()
+            .Any(call => code.Decides(call) && (!code.Writes(call) || ReportsFailureOf(call, exit)));
+    }
+
+    /// <summary>Returns whether each caller of a helper tests its result, and then throws or rolls back.</summary>
+    private bool IsAbortedByCallers(IOperation function) =>
+        function is not IAnonymousFunctionOperation
+        && function.Method() is { } method
+        && source.UsesOf(method) is { Count: > 0 } calls
+        && calls.TrueForAll(call =>
+            call is IInvocationOperation && call.StatementsAfter().Take(1).Prepend(call.Statement()).Any(Aborts)
+        );
+
+    private static bool Aborts(IOperation statement) =>
+        statement.PartsInFunction().Any(one => one is IThrowOperation || IsTransactionCall(one, "Rollback"));
+
+    private static string LineOf(IOperation write) =>
+        (write.Syntax.GetLocation().GetLineSpan().StartLinePosition.Line + 1).ToString(CultureInfo.InvariantCulture);
+}

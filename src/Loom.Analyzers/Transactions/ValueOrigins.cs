@@ -1,0 +1,159 @@
+using Loom.Analyzers.Code;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Operations;
+using static Loom.Analyzers.Code.Variables;
+using static Loom.Analyzers.Code.WorkflowApi;
+using static Loom.Analyzers.Transactions.StoreApi;
+
+namespace Loom.Analyzers.Transactions;
+
+/// <summary>
+/// Follows a record backwards to the read that has returned it: through variables, <c>with</c>, collections, and the
+/// helpers and repositories of the project.
+/// </summary>
+internal sealed class ValueOrigins(ProjectSource source)
+{
+    /// <summary>Returns each way from a value back to a read of the store. A way starts at the value, and ends at the read.</summary>
+    public IEnumerable<List<Expression>> WaysToReads(Expression value) => Follow([value], []);
+
+    /// <summary>Returns a value, and each expression that it may come from.</summary>
+    public List<Expression> Trail(Expression value)
+    {
+        List<Expression> trail = [value];
+        HashSet<IOperation> seen = [value.Operation];
+        for (int next = 0; next < trail.Count; next++)
+        {
+            trail.AddRange(SourcesOf(trail[next]).Where(one => seen.Add(one.Operation)).ToList());
+        }
+
+        return trail;
+    }
+
+    /// <summary>Returns the map that a read or a query names, or null for a plain key.</summary>
+    public static Expression? MapOfRead(Expression read) =>
+        read.Operation is IInvocationOperation call && IsReadOfKey(call) ? read.Beside(MapOf(call)) : read;
+
+    // A map that a record comes from stands for a query of that map.
+    private static bool IsRead(IOperation value) =>
+        IsMap(value.Type) || (value is IInvocationOperation call && IsReadOfKey(call));
+
+    private IEnumerable<List<Expression>> Follow(List<Expression> way, HashSet<(IOperation, IOperation)> seen)
+    {
+        Expression last = way[way.Count - 1];
+        return IsRead(last.Operation)
+            ? [way]
+            : SourcesOf(last)
+                .Where(one => seen.Add((one.Operation, one.Site)))
+                .SelectMany(one => Follow([.. way, one], seen));
+    }
+
+    private IEnumerable<Expression> SourcesOf(Expression value)
+    {
+        if (IsRead(value.Operation))
+        {
+            return [];
+        }
+
+        if (value.InCaller() is { } argument)
+        {
+            return [argument];
+        }
+
+        if (value.Operation is IInvocationOperation call && !IsOfLibrary(call.TargetMethod))
+        {
+            return value.Depth == Expression.MaxDepth
+                ? []
+                : source
+                    .CalleesOf(call)
+                    .SelectMany(callee => callee.PartsOfBody())
+                    .Select(part => (part as IReturnOperation)?.ReturnedValue)
+                    .OfType<IOperation>()
+                    .Select(result => new Expression(result, value));
+        }
+
+        return PartsOf(value.Operation).Select(value.Beside).OfType<Expression>();
+    }
+
+    private static IEnumerable<IOperation?> PartsOf(IOperation value) =>
+        value switch
+        {
+            IAwaitOperation wait => [wait.Operation],
+            IWithOperation copy => [copy.Operand],
+            ICoalesceOperation either => [either.Value, either.WhenNull],
+            IConditionalOperation choice => [choice.WhenTrue, choice.WhenFalse],
+            ISwitchExpressionOperation choice => choice.Arms.Select(arm => arm.Value),
+            IConditionalAccessOperation access => [access.WhenNotNull],
+            IConditionalAccessInstanceOperation =>
+            [
+                value
+                    .Ancestors()
+                    .OfType<IConditionalAccessOperation>()
+                    .First(one => one.WhenNotNull.Contains(value))
+                    .Operation,
+            ],
+            IArrayElementReferenceOperation element => [element.ArrayReference],
+            IMemberReferenceOperation member when IsOfLibrary(member.Member) => [member.Instance],
+
+            // An old version is put on purpose, to restore it. A projection is no record.
+            IInvocationOperation { TargetMethod.Name: "AtRevision" or "Select" or "SelectMany" } => [],
+            IInvocationOperation call when IsTransactionCall(call, "Query") => [],
+            IInvocationOperation call => [call.Receiver()],
+            ILocalReferenceOperation local => ValuesBefore(local),
+            _ => [],
+        };
+
+    private static bool IsOfLibrary(ISymbol member) => IsOfLoom(member) || IsOfDotNet(member.ContainingType);
+
+    /// <summary>Returns the values that a local variable may have got before one of its uses.</summary>
+    private static IEnumerable<IOperation?> ValuesBefore(ILocalReferenceOperation use)
+    {
+        List<IOperation?> values = [];
+        foreach (IOperation part in use.Root().Descendants())
+        {
+            IOperation? value = ValueGivenBy(part, use.Local);
+            if (value is null || !use.EndsAfter(value))
+            {
+                continue;
+            }
+
+            // An assignment that each path to the use passes hides the earlier values.
+            if (part is ISimpleAssignmentOperation { Parent.Parent: IBlockOperation block } && block.Contains(use))
+            {
+                values.Clear();
+            }
+
+            values.Add(value);
+        }
+
+        return values;
+    }
+
+    private static IOperation? ValueGivenBy(IOperation part, ILocalSymbol local) =>
+        part switch
+        {
+            IForEachLoopOperation loop when loop.Locals.Any(one => AreSame(one, local)) && DeclaresItem(loop, local) =>
+                loop.Collection,
+            IVariableDeclaratorOperation declared when AreSame(declared.Symbol, local) => declared.Initializer?.Value,
+            ISimpleAssignmentOperation
+            or ICoalesceAssignmentOperation
+                when part is IAssignmentOperation write && AreSame(SymbolOf(write.Target), local) => write.Value,
+            IPatternOperation { Parent: IIsPatternOperation or INegatedPatternOperation } pattern
+                when AreSame(DeclaredBy(pattern), local) => pattern
+                .Ancestors()
+                .OfType<IIsPatternOperation>()
+                .FirstOrDefault()
+                ?.Value,
+            IDeclarationExpressionOperation
+            {
+                Parent.Parent: IInvocationOperation { TargetMethod.Name: "TryGetValue" } call
+            } declared when AreSame(SymbolOf(declared.Expression), local) => call.Instance,
+            _ => null,
+        };
+
+    private static bool DeclaresItem(IForEachLoopOperation loop, ILocalSymbol local) =>
+        local.Locations.Any(place => place.SourceSpan.End < loop.Collection.Syntax.SpanStart);
+
+    private static ISymbol? DeclaredBy(IPatternOperation pattern) =>
+        (pattern as IDeclarationPatternOperation)?.DeclaredSymbol
+        ?? (pattern as IRecursivePatternOperation)?.DeclaredSymbol;
+}

@@ -1,0 +1,109 @@
+using Loom.Analyzers.Tests.Support;
+using NUnit.Framework;
+
+namespace Loom.Analyzers.Tests;
+
+/// <summary>Goal: a return that would commit half an order does not compile, and both of its fixes run right.</summary>
+internal sealed class EarlyReturnTests
+{
+    private const string Rule = "LOOMTXN003";
+    private const string Sell = """t.Put("apple", 4);""";
+    private const string Order = """t.Put("order", 1);""";
+
+    [TestCase($"{Sell} if (soldOut) return 409; {Order} return 200;")]
+    [TestCase(
+        "foreach (string line in lines) { int left = await t.GetAsync<int>(line); if (left == 0) { return 409; } t.Put(line, left - 1); } return 200;"
+    )]
+    [TestCase(
+        "for (int i = 0; i < 2; i++) { if (await t.UpdateAsync<int>(lines[i], n => n - 1) < 0) return 409; } return 200;"
+    )]
+    [TestCase(
+        "foreach (string line in lines) { if (await t.GetAsync<int>(line) > 0) { t.Put(line, 4); continue; } return 409; } return 200;"
+    )]
+    [TestCase("foreach (string line in lines) { if (!await Till.TrySellAsync(t, line)) return 409; } return 200;")]
+    [TestCase($"{Sell} if (!soldOut) {{ {Order} return 200; }} return 409;")]
+    [TestCase($"{Sell} if (!soldOut) {{ {Order} }} else {{ return 409; }} return 200;")]
+    [TestCase($"{Sell} switch (lines.Length) {{ case 2: return 409; default: break; }} {Order} return 200;")]
+    [TestCase($"try {{ {Sell} int.Parse(lines[0]); {Order} }} catch (FormatException) {{ return 409; }} return 200;")]
+    [TestCase($"""{Sell} if (soldOut) return 409; t.Enqueue(store.Jobs("q"), new Item("a", 1)); return 200;""")]
+    [TestCase($"""{Sell} if (soldOut) return 409; repository.Save(t, new Item("a", 1)); return 200;""")]
+    [TestCase($"""{Sell} if (soldOut) return 409; Till.Note("order"); return 200;""")]
+    [TestCase($"{Sell} if (soldOut) return 409; await t.Query(items).ExecuteDeleteAsync(); return 200;")]
+    [TestCase($"""{Sell} if (soldOut) return 409 + await t.GetAsync<int>("pear"); {Order} return 200;""")]
+    public async Task One_fix_rolls_back_and_the_other_commits(string function)
+    {
+        Source wrong = Commit(function);
+
+        Assert.That(await wrong.FixAndRunAsync(Rule), Is.EqualTo("409 with 5 apples"));
+        Assert.That(await wrong.FixAndRunAsync(Rule, offer: 1), Is.EqualTo("409 with 4 apples"));
+    }
+
+    [TestCase($"if (soldOut) return 409; {Sell} {Order} return 200;")]
+    [TestCase($"if (soldOut) {{ {Order} return 201; }} {Sell} return 200;")]
+    [TestCase($"{Sell} if (soldOut) {{ {Order} }} return 200;")]
+    [TestCase($"{Sell} {Order} if (soldOut) return 201; return 200;")]
+    [TestCase($"{Sell} if (soldOut) {{ {Order} return 201; }} else {{ t.Delete(\"order\"); return 200; }}")]
+    [TestCase($"{Sell} if (soldOut) throw new Exception(); {Order} return 200;")]
+    [TestCase($"foreach (string line in lines) {{ if (line == \"pear\") {{ {Sell} return 200; }} }} return 404;")]
+    [TestCase(
+        "foreach (string line in lines) { if (line == \"\") return 409; } foreach (string line in lines) { t.Put(line, 1); } return 200;"
+    )]
+    [TestCase($"""if (!await Till.TrySellAsync(t, "apple")) return 409; {Order} return 200;""")]
+    [TestCase($"""bool sold = await Till.TrySellAsync(t, "apple"); if (!sold) return 409; {Order} return 200;""")]
+    [TestCase($"try {{ int.Parse(lines[0]); {Sell} {Order} }} catch (FormatException) {{ return 400; }} return 200;")]
+    [TestCase($"switch (lines.Length) {{ case 1: {Sell} return 1; case 2: return 2; default: {Order} return 3; }}")]
+    [TestCase($"{Sell} bool any = lines.Any(line => {{ return line == \"\"; }}); {Order} return 200;")]
+    [TestCase(
+        $"if (!Try()) throw new Exception(); return 200; bool Try() {{ {Sell} if (soldOut) return false; {Order} return true; }}"
+    )]
+    [TestCase($"{Sell} if (soldOut) return Fail(); {Order} return 200; int Fail() {{ t.Rollback(); return 409; }}")]
+    public async Task A_function_that_commits_all_or_nothing_compiles(string function) =>
+        Assert.That(await Commit(function).ErrorsAsync(), Is.Empty);
+
+    [TestCase("LoomTransaction t", "t", "")]
+    [TestCase("", "", "LoomTransaction t = LoomTransaction.Current!;")]
+    public async Task A_helper_in_another_file_is_fixed_too(string parameter, string argument, string start)
+    {
+        string helper =
+            $"static class Orders {{ public static int Place({parameter}) {{ {start} {Sell} if (Environment.ProcessId > 0) return 409; {Order} return 200; }} }}";
+
+        Assert.That(
+            await Commit($"return Orders.Place({argument});", helper).FixAndRunAsync(Rule),
+            Is.EqualTo("409 with 5 apples")
+        );
+    }
+
+    [Test]
+    public async Task The_completion_of_a_job_is_fixed_with_an_exception()
+    {
+        Source wrong = Stock.Run(
+            $$"""
+            JobQueue queue = store.Jobs("orders");
+            await queue.EnqueueAsync(new Item("apple", 1));
+            TaskCompletionSource<string> outcome = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            using CancellationTokenSource stop = new();
+            Task worker = queue.RunWorkerAsync(
+                async (job, _) =>
+                {
+                    try { await job.CompleteAsync(t => { {{Sell}} if (soldOut) return; {{Order}} }); outcome.TrySetResult("done"); }
+                    catch (InvalidOperationException) { outcome.TrySetResult("failed"); throw; }
+                },
+                new JobWorkerOptions(),
+                stop.Token);
+            string status = await outcome.Task;
+            await stop.CancelAsync();
+            await worker;
+            """,
+            """status + await store.GetAsync<int>("apple")"""
+        );
+
+        Assert.That(await wrong.FixAndRunAsync(Rule), Is.EqualTo("failed5"));
+    }
+
+    private static Source Commit(string function, string types = "") =>
+        Stock.Run(
+            $"int status = await store.CommitAsync(async t => {{ {function} }});",
+            """$"{status} with {await store.GetAsync<int>("apple")} apples" """,
+            types
+        );
+}
