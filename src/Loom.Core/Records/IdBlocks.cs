@@ -34,6 +34,9 @@ internal sealed class IdBlocks
     private readonly Dictionary<string, Block> blocks = [];
     private readonly KeyedLock reservations = new(TypedErrors.NoTurn, TypedErrors.QueueFull);
 
+    /// <summary>The keys of all counters.</summary>
+    public static KeyRange Counters => KeyRange.Prefix(RootBytes);
+
     public static bool IsCounter(ReadOnlySpan<byte> key) => key.StartsWith(RootBytes);
 
     /// <summary>Returns the key of the counter with this name.</summary>

@@ -64,6 +64,54 @@ internal sealed class MapExportTests : WithMaps
         );
     }
 
+    [TestCase(null, 101)]
+    [TestCase(7, 101)]
+    [TestCase(5000, 5001)]
+    public async Task An_import_raises_the_id_sequences_and_never_lowers_one(int? atTarget, int expected)
+    {
+        // As another process leaves it, so that this one has no block of ids.
+        await Node.Store.Map<long, string>("old").InsertAsync(1, "first");
+        await Node.Store.IncrementAsync("loom/ids/order", 100);
+        string export = await OutputAsync("export", "old");
+        await Node.Store.DeleteAsync("loom/ids/order");
+        if (atTarget is { } last)
+        {
+            await Node.Store.PutAsync("loom/ids/order", last);
+        }
+
+        await ImportAsync("new", export);
+        await ImportAsync("new", export);
+
+        Assert.That(await Node.Store.NextIdAsync("order"), Is.EqualTo(expected));
+    }
+
+    [Test]
+    public async Task A_user_exports_the_sequences_that_it_may_read()
+    {
+        ILoomAuth auth = Node.Store.Auth;
+        await Node.Store.Map<long, string>("old").InsertAsync(await Node.Store.NextIdAsync("order"), "first");
+        await Node.Store.NextIdAsync("secret");
+        await auth.AddUserAsync("root", "secret");
+        await auth.GrantRoleAsync("root", "root");
+        await auth.AddUserAsync("ann", "secret");
+        await auth.AddRoleAsync("shop");
+        await auth.GrantPermissionAsync("shop", new(PermissionKind.ReadWrite, KeyRange.Prefix("old/")));
+        await auth.GrantPermissionAsync("shop", new(PermissionKind.ReadWrite, KeyRange.Prefix("loom/ids/o")));
+        await auth.GrantRoleAsync("ann", "shop");
+        await auth.EnableAsync();
+
+        string export = await OutputAsync("export", "old", "--user", "ann:secret");
+
+        Assert.That(
+            export,
+            Does.Contain(
+                """
+                "sequences":{"order":100}
+                """
+            )
+        );
+    }
+
     [Test]
     public async Task An_export_shows_one_revision_while_the_application_writes()
     {

@@ -75,7 +75,10 @@ internal static class ExportCommand
         RecordPrinter printer = new(map, store);
         long count = 0;
         RawJson? updates = await UpdateExport.ReadAsync(map, store, state.Revision);
-        session.Data.Json(new ExportStartOutput(map.Name, state.Revision.Number, ShapeOf(session, state), updates));
+        RawJson? sequences = await SequenceExport.ReadAsync(map, store, state.Revision);
+        session.Data.Json(
+            new ExportStartOutput(map.Name, state.Revision.Number, ShapeOf(session, state), updates, sequences)
+        );
         await foreach (KeyValue record in map.ScanAsync(store, map.Keys.Records, state.Revision))
         {
             if (session.Context.IsOutputClosed())

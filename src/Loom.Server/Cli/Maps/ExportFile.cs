@@ -11,8 +11,12 @@ namespace Loom.Server.Cli.Maps;
 /// <summary>A record of an export. <paramref name="Id"/> is its stored key, without the prefix of a map.</summary>
 internal sealed record ExportedRecord(byte[] Id, int Version, byte[] Value, DateTimeOffset? ExpiresAt);
 
-/// <summary>What the first line of an export says about the map: its shape if it has one, and its named updates.</summary>
-internal sealed record ExportedMap(MapShape? Shape, Dictionary<string, UpdateState> Updates);
+/// <summary>What the first line of an export has: the map's shape if any, its named updates, and the id sequences.</summary>
+internal sealed record ExportedMap(
+    MapShape? Shape,
+    Dictionary<string, UpdateState> Updates,
+    Dictionary<string, long> Sequences
+);
 
 /// <summary>
 /// Reads an export: an <see cref="ExportStartOutput"/>, a <see cref="RecordOutput"/> for each record, and an
@@ -92,7 +96,7 @@ internal static class ExportFile
             MapShape? shape = Property(line, "shape") is { } json
                 ? MapShape.Read(JsonMarshal.GetRawUtf8Value(json)) ?? throw new FormatException("its shape is broken")
                 : null;
-            return new Line(Start: new(shape, UpdatesOf(line)));
+            return new Line(Start: new(shape, UpdatesOf(line), SequencesOf(line)));
         }
 
         if (Property(line, "exported_records") is { } count)
@@ -134,6 +138,17 @@ internal static class ExportFile
         }
 
         return updates;
+    }
+
+    private static Dictionary<string, long> SequencesOf(JsonElement line)
+    {
+        Dictionary<string, long> sequences = [];
+        foreach (JsonProperty sequence in (Property(line, "sequences") ?? JsonElement.Parse("{}")).EnumerateObject())
+        {
+            sequences[sequence.Name] = sequence.Value.GetInt64();
+        }
+
+        return sequences;
     }
 
     private static JsonElement? Property(JsonElement line, string name) =>

@@ -68,9 +68,14 @@ internal sealed record ExplanationOutput(
 /// </summary>
 internal sealed record MapChangeOutput(long Revision) : IJsonOutput;
 
-/// <summary>The first line of an export, with the name of the map, the revision at which it was read, its shape and its named updates.</summary>
-internal sealed record ExportStartOutput(string ExportOf, long Revision, RawJson? Shape, RawJson? Updates)
-    : IJsonOutput;
+/// <summary>The first line of an export, with the name of the map, the revision at which it was read, its shape, its named updates and the id sequences.</summary>
+internal sealed record ExportStartOutput(
+    string ExportOf,
+    long Revision,
+    RawJson? Shape,
+    RawJson? Updates,
+    RawJson? Sequences
+) : IJsonOutput;
 
 /// <summary>The last line of an export. Its count of records shows that the file is complete.</summary>
 internal sealed record ExportEndOutput(long ExportedRecords) : IJsonOutput;

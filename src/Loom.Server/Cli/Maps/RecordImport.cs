@@ -116,6 +116,7 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         if (exported is not null)
         {
             await UpdateExport.ImportAsync(map, exported.Updates);
+            await SequenceExport.ImportAsync(map, exported.Sequences);
         }
 
         try
