@@ -78,6 +78,7 @@ internal sealed class RestoredCopyTests
         Assert.That((await RunAsync(copy, "doctor")).Output, Does.Contain("paused-after-restore"));
         await RunAsync(copy, "alarm", "disarm");
         Assert.That(copy.Store.Status.IsPausedAfterRestore);
+        Assert.That((await client.Jobs("client").GetStatusAsync()).IsPaused);
         Assert.That(all.Any(work => work.HasRun), Is.False);
         Assert.That((await client.Jobs("member").ListSchedulesAsync())[0].LastJobId, Is.Null);
 
@@ -85,6 +86,7 @@ internal sealed class RestoredCopyTests
 
         await Wait.UntilAsync(() => all.All(work => work.Jobs >= 2 && work.Target.Rows.Length == 1));
         Assert.That((await client.Jobs("by-hand").GetStatusAsync()).IsPaused);
+        Assert.That((await client.Jobs("client").GetStatusAsync()).IsPaused, Is.False);
         Assert.That(await observer.Maintenance.ResumeAfterRestoreAsync(), Is.False);
     }
 

@@ -60,7 +60,7 @@ internal static class QueueSurvey
 
     public static async Task<QueueReport> OfAsync(ILoomLocalStore store, JobQueue queue, CancellationToken token)
     {
-        JobQueueStatus status = await queue.GetStatusAsync(token).ConfigureAwait(false);
+        JobQueueStatus status = await queue.GetOwnStatusAsync(token).ConfigureAwait(false);
         StoreInfo info = await store.GetInfoAsync(token).ConfigureAwait(false);
         bool isPaused = status.IsPaused || info.IsPausedAfterRestore;
         OverdueJob? oldest = null;

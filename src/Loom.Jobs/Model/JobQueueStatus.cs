@@ -24,7 +24,10 @@ public sealed record JobQueueStatus
     /// <summary>The number of cancelled jobs that the store still keeps.</summary>
     public long Cancelled { get; init; }
 
-    /// <summary>Whether the queue is paused, so that no worker starts a job.</summary>
+    /// <summary>
+    /// Whether the queue is paused, so that no worker starts a job. A restore pauses all queues until <c>loom resume</c>
+    /// (<see cref="StoreInfo.IsPausedAfterRestore"/>).
+    /// </summary>
     public bool IsPaused { get; init; }
 
     /// <summary>How many jobs may run at once over all servers, or null if there is no limit.</summary>

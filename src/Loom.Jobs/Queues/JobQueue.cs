@@ -219,6 +219,16 @@ public sealed partial class JobQueue
     /// </summary>
     public async Task<JobQueueStatus> GetStatusAsync(CancellationToken cancellationToken = default)
     {
+        JobQueueStatus own = await GetOwnStatusAsync(cancellationToken).ConfigureAwait(false);
+        return own with
+        {
+            IsPaused = own.IsPaused || await IsPausedAfterRestoreAsync(cancellationToken).ConfigureAwait(false),
+        };
+    }
+
+    /// <summary>Returns the status without the pause that a restore puts on all queues.</summary>
+    internal async Task<JobQueueStatus> GetOwnStatusAsync(CancellationToken cancellationToken)
+    {
         JobKeys.Folder[] folders = Keys.FoldersOf(state: null);
         Operation[] reads = [.. folders.Select(one => JobReads.Count(one.All)), new RangeOperation(Keys.Control.All)];
         RangeResult[] read =

@@ -72,7 +72,7 @@ internal sealed class StrandedChildren(JobQueue queue, string id, JobRecord pare
         }
 
         // A pause is the wish of an operator, who may have stopped the workers too. It holds up no deadline.
-        bool isPaused = (await theirs.GetStatusAsync(token).ConfigureAwait(false)).IsPaused;
+        bool isPaused = (await theirs.GetOwnStatusAsync(token).ConfigureAwait(false)).IsPaused;
         IReadOnlyList<JobWorkerInfo> workers = await theirs.ListWorkersAsync(token).ConfigureAwait(false);
         IEnumerable<StepRecord> stranded = children.Where(entry =>
             (!isPaused || IsPastDeadline(entry)) && !workers.Any(worker => worker.Takes(entry.ChildRecord().Kind))

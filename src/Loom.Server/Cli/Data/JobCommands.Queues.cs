@@ -35,7 +35,7 @@ internal static partial class JobCommands
             List<QueueOutput> all = [];
             foreach (JobQueue each in queues)
             {
-                JobQueueStatus status = await each.GetStatusAsync(session.CancellationToken);
+                JobQueueStatus status = await each.GetOwnStatusAsync(session.CancellationToken);
                 UnservedJobs unserved = await UnservedJobs.ReadAsync(each, status, session.CancellationToken);
                 all.Add(new QueueOutput(each.Name, status, unserved) { PausedAfterRestore = isPaused });
             }
@@ -220,7 +220,7 @@ internal static partial class JobCommands
         Func<ParseResult, bool>? isOnQueue = null
     ) => OnQueue(common, command, async (parsed, session, queue) =>
         {
-            bool isEmpty = await queue.GetStatusAsync(session.CancellationToken) == new JobQueueStatus();
+            bool isEmpty = await queue.GetOwnStatusAsync(session.CancellationToken) == new JobQueueStatus();
             await NoteRestorePauseAsync(session, queue);
             await change(parsed, queue, session.CancellationToken);
             session.Data.LineOrJson("OK", new JobChangeOutput(Changed: true));
