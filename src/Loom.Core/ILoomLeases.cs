@@ -8,10 +8,12 @@ namespace Loom;
 /// put it with a time to live instead. Safe from any thread.
 /// </summary>
 /// <remarks>
-/// <para>A lease never expires early, whichever member leads, restarts, pauses or sets its date. It expires late: a
-/// lease of 100 seconds lasts about 110, because Loom allows for a leader whose clock runs up to 10 % fast. Nothing
-/// expires while the cluster has no leader, and each change of leader adds up to a second (at most a tenth of the
-/// lease's time). A lease that is due ends within about half a second.</para>
+/// <para>A lease that was never renewed ends at most 3 seconds after its time, while the cluster has a leader. It goes
+/// by the date on which the members agree.</para>
+/// <para>A lease that was renewed has a holder, who may rely on it as on a lock. It never expires early, whichever member
+/// leads, restarts, pauses or sets its date. It expires late: a lease of 100 seconds lasts about 110, because Loom allows
+/// for a leader whose clock runs up to 10 % fast. Its time stands still while the cluster has no leader, and each change
+/// of leader adds up to a second (at most a tenth of the lease's time).</para>
 /// <para>Grants, renewals and revocations are as durable as any write, and have the same errors
 /// (<see cref="ILoomStore"/>). Later versions may add members to this interface, so do not implement it.</para>
 /// </remarks>

@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using Loom.Core.Model;
 using Loom.Core.Runtime;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Access;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
+using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Replica;
 using Loom.Store.State;
@@ -14,6 +16,9 @@ namespace Loom;
 /// <summary>Implements <see cref="ILoomLeases"/> for one caller.</summary>
 internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
 {
+    /// <summary>The <see cref="LeaseTable.UsedShare"/> from which a lease for a time to live lasts 1 % longer.</summary>
+    private const double CrowdedShare = 0.5;
+
     private LoomStateMachine Machine => access.Replica.Machine;
 
     private LeaseRenewals Renewals => access.Replica.Renewals;
@@ -36,13 +41,23 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     {
         await access.WaitUntilOpenAsync(cancellationToken).ConfigureAwait(false);
         long seconds = Math.Max(MinSeconds, (long)Math.Ceiling(timeToLive.TotalSeconds));
+        if (traits == LeaseTraits.EndsWithKeys && Machine.Current.LeaseShare > CrowdedShare)
+        {
+            // More puts can share a longer lease. A late expiry is better than a refused put.
+            seconds = Math.Max(seconds, Math.Min(seconds + (seconds / 100), Lease.MaxSeconds));
+        }
+
+        long deadline = await DeadlineOfAsync(seconds, traits, cancellationToken).ConfigureAwait(false);
         while (true)
         {
             long chosen = id != LeaseId.None ? id.Number : LeaseIds.Draw();
             try
             {
                 ProposalResult response = await access
-                    .ProposeAsync(new LeaseGrantCommand(chosen, seconds, traits), cancellationToken)
+                    .ProposeAsync(
+                        new LeaseGrantCommand(chosen, seconds, traits) { Deadline = deadline },
+                        cancellationToken
+                    )
                     .ConfigureAwait(false);
                 return new LeaseGrant(
                     new Revision(response.Outcome.Revision),
@@ -131,7 +146,9 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
                 Revision = new Revision(at),
                 Id = id,
                 Exists = true,
-                Remaining = TimeSpan.FromSeconds(lease.RemainingSeconds(now)),
+                Remaining = TimeSpan.FromSeconds(
+                    LeaseDeadlines.RemainingSeconds(lease, now, access.Replica.LeaseDates.Earliest)
+                ),
                 TimeToLive = TimeSpan.FromSeconds(lease.GrantedSeconds),
                 Keys = includeKeys ? [.. attached] : [],
             }
@@ -156,6 +173,18 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             user.IsRoot || MayReadKeys(all, user.RangesIn(auth)) ? 0 : LoomErrorCode.PermissionDenied
         );
         return new LeaseList(new Revision(revision), [.. all.InOrder.Select(static lease => new LeaseId(lease.Id))]);
+    }
+
+    private async ValueTask<long> DeadlineOfAsync(long seconds, LeaseTraits traits, CancellationToken cancellationToken)
+    {
+        StoreReplica replica = access.Replica;
+        if (traits != LeaseTraits.Reserved && (replica.LeaseDates.Latest == 0 || Machine.IsAwaited))
+        {
+            // A replica that has just started knows neither the date nor the feature level.
+            await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        return replica.Level >= FeatureLevel.Second ? LeaseDeadlines.Of(replica.LeaseDates.Latest, seconds, traits) : 0;
     }
 
     private async Task<LeaseRenewal> HeartbeatWhenOpenAsync(

@@ -78,12 +78,9 @@ public static partial class LoomStoreExtensions
 
     /// <summary>Stores a value that expires: it is deleted after its time to live (TTL).</summary>
     /// <remarks>
-    /// <para>A key never expires early, but it does expire late: a TTL of 100 seconds lasts 110 to 113 seconds. Loom
-    /// adds 10 % in case the leader's clock runs fast. It adds a little more because keys that expire at about the same
-    /// time share one lease, which you must not revoke or renew. Nothing expires while the cluster has no
-    /// leader.</para>
-    /// <para>If the exact moment matters, as for a login token, store the expiry time in the value and check it when
-    /// you read. With <see cref="TimeSpan.MaxValue"/>, the key never expires.</para>
+    /// <para>The key is deleted at most 3 seconds after its time, while the cluster has a leader. Keys that expire at
+    /// about the same time share one lease, which you must not revoke or renew.</para>
+    /// <para>With <see cref="TimeSpan.MaxValue"/>, the key never expires.</para>
     /// </remarks>
     /// <returns>The revision of the write.</returns>
     /// <example>

@@ -114,8 +114,8 @@ internal sealed class SharedLeases
         return await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
     }
 
-    /// <summary>Grants a lease that ends with its keys. Returns false if a lease with this id exists.</summary>
-    public static async Task<bool> TryGrantAsync(
+    /// <summary>Grants a lease that ends with its keys. Returns its TTL, or null if a lease with this id exists.</summary>
+    public static async Task<TimeSpan?> TryGrantAsync(
         ILoomStore store,
         LeaseId id,
         TimeSpan time,
@@ -125,12 +125,14 @@ internal sealed class SharedLeases
     {
         try
         {
-            await store.Leases.GrantAsync(time, id, traits | LeaseTraits.EndsWithKeys, ct).ConfigureAwait(false);
-            return true;
+            LeaseGrant grant = await store
+                .Leases.GrantAsync(time, id, traits | LeaseTraits.EndsWithKeys, ct)
+                .ConfigureAwait(false);
+            return grant.TimeToLive;
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.LeaseExists)
         {
-            return false;
+            return null;
         }
     }
 
@@ -148,13 +150,14 @@ internal sealed class SharedLeases
     }
 
     /// <summary>
-    /// Returns a known lease that ends at about the right time, or creates one. The slack is 1 % of the time to live,
-    /// and at least a second. A new lease lasts one slack longer than asked, and a known one may last two. So a new
-    /// lease ends at least one slack away from all others of its map, whatever times the callers ask for.
+    /// Returns a known lease that ends at about the right time, or creates one. The slack is a second, so that a value
+    /// expires on time. For the retention of jobs, it is 1 % of the time if that is more. A new lease lasts one slack
+    /// longer than asked, and a known one may last two. So a new lease ends about one slack away from all others of its
+    /// map, whatever times the callers ask for. A cluster that is short of leases grants more time, which adds to the slack.
     /// </summary>
     private Shared Take(ILoomStore store, string map, double seconds, LeaseTraits traits, long clusterTime)
     {
-        double slack = Math.Max(1, seconds / 100);
+        double slack = traits == LeaseTraits.Reserved ? Math.Max(1, seconds / 100) : 1;
         TimeSpan now = BootTime.For(store.Time).GetElapsedTime(0);
         lock (gate)
         {
@@ -162,7 +165,7 @@ internal sealed class SharedLeases
                 one.Map == map
                 && one.Left(now, clusterTime) is var left
                 && left >= seconds
-                && left <= Math.Ceiling(seconds + (2 * slack))
+                && left <= seconds + (2 * slack) + (2 * one.ExtraSeconds)
             );
             if (lease is null)
             {
@@ -199,16 +202,19 @@ internal sealed class SharedLeases
             // The store refuses what is too long, with its own message.
             TimeSpan time = TimeSpan.FromSeconds(Math.Min(lease.Seconds, TimeSpan.MaxValue.TotalSeconds / 2));
             LeaseId id;
+            TimeSpan? granted;
             do
             {
                 id = LeaseIds.Draw(store.Time.GetUtcNow(), time);
-            } while (!await TryGrantAsync(store, id, time, traits, CancellationToken.None).ConfigureAwait(false));
+                granted = await TryGrantAsync(store, id, time, traits, CancellationToken.None).ConfigureAwait(false);
+            } while (granted is null);
 
             long clusterTime = store.ClusterTime;
             lock (gate)
             {
                 lease.Granted = id;
                 lease.GrantedAt = clusterTime;
+                lease.ExtraSeconds = Math.Max(0, granted.Value.TotalSeconds - lease.Seconds);
             }
 
             return id;
@@ -248,6 +254,9 @@ internal sealed class SharedLeases
 
         public double Seconds { get; }
 
+        /// <summary>How much longer than <see cref="Seconds"/> the store has made the lease.</summary>
+        public double ExtraSeconds { get; set; }
+
         /// <summary>The grant of the lease. It is lazy, so that the grant does not start under the lock.</summary>
         public Lazy<Task<LeaseId>> Id { get; }
 
@@ -265,6 +274,8 @@ internal sealed class SharedLeases
         /// cluster time shows. So the larger of the two elapsed times counts.
         /// </summary>
         public double Left(TimeSpan now, long clusterTime) =>
-            Seconds - Math.Max((now - askedAt).TotalSeconds, (clusterTime - (GrantedAt ?? clusterTime)) / 1e9);
+            Seconds
+            + ExtraSeconds
+            - Math.Max((now - askedAt).TotalSeconds, (clusterTime - (GrantedAt ?? clusterTime)) / 1e9);
     }
 }

@@ -18,6 +18,9 @@ internal readonly record struct EntryLifetime(long End, long Limit, long Sliding
     /// </summary>
     private const int SlackShare = 20;
 
+    /// <summary>The most extra time, so that an entry expires on time however long it slides.</summary>
+    private const long MaxSlack = 2 * TimeSpan.TicksPerSecond;
+
     /// <summary>Returns the lifetime of an entry that is set at <paramref name="now"/> with these options.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The absolute expiration has passed.</exception>
     public static EntryLifetime Of(DistributedCacheEntryOptions options, long now)
@@ -50,7 +53,7 @@ internal readonly record struct EntryLifetime(long End, long Limit, long Sliding
     public EntryLifetime ExtendedAt(long now) =>
         this with
         {
-            End = Math.Min(Limit, Add(Add(now, Sliding), Sliding / SlackShare)),
+            End = Math.Min(Limit, Add(Add(now, Sliding), Math.Min(Sliding / SlackShare, MaxSlack))),
         };
 
     private static long Add(long moment, long span) => span > Never - moment ? Never : moment + span;

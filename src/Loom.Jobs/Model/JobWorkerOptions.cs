@@ -77,8 +77,8 @@ public sealed class JobWorkerOptions
     public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How long the store keeps a completed job with its result and its steps. Like any
-    /// time to live, it lasts about a tenth longer. The default is 1 hour, and the minimum 1 minute.
+    /// How long the store keeps a completed job with its result and its steps. It may keep the job up to
+    /// 2 % longer. The default is 1 hour, and the minimum 1 minute.
     /// </summary>
     public TimeSpan DoneRetention { get; set; } = TimeSpan.FromHours(1);
 

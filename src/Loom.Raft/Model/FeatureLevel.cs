@@ -46,7 +46,7 @@ internal static class FeatureLevel
     public static ulong FingerprintOf(int level) =>
         level switch
         {
-            Second => 0xffb1f62b67bb04b3,
+            Second => 0x40bd86cad3fb3052,
             _ => 0,
         };
 }

@@ -58,6 +58,11 @@ internal sealed class BatchHash
                 rest.Byte((byte)change.Lease.Traits);
             }
 
+            if (change.Lease.Deadline != 0)
+            {
+                rest.Int64(change.Lease.Deadline);
+            }
+
             if (change.Lease.Owner is { } owner)
             {
                 rest.Bytes(Encoding.UTF8.GetBytes(owner));

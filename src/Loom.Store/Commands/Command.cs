@@ -93,7 +93,14 @@ internal sealed record CompactCommand(long Revision) : ControlCommand(CommandKin
 /// to the minimum.
 /// </summary>
 internal sealed record LeaseGrantCommand(long Id, long Seconds, LeaseTraits Traits = LeaseTraits.None)
-    : ControlCommand(CommandKind.LeaseGrant);
+    : ControlCommand(CommandKind.LeaseGrant)
+{
+    /// <summary>
+    /// The agreed date at which the lease ends unless it is renewed, in milliseconds since 1970, or 0 for none (rule T9).
+    /// It needs feature level 2.
+    /// </summary>
+    public long Deadline { get; init; }
+}
 
 /// <summary>Ends a lease and deletes its keys, however much time it has left.</summary>
 internal sealed record LeaseRevokeCommand(long Id) : ControlCommand(CommandKind.LeaseRevoke);
@@ -120,8 +127,8 @@ internal sealed record LeaseRenewCommand(IReadOnlyList<long> Ids) : ControlComma
 internal sealed record LeaseExpireCommand(long Term, IReadOnlyList<long> Ids) : ControlCommand(CommandKind.LeaseExpire)
 {
     /// <summary>
-    /// Empty, unless the holders of these leases have fallen silent (rule T8). It then has, for each lease, the expiry
-    /// that the leader has last seen. A lease that still has this expiry was not renewed since, and ends at once.
+    /// Empty, unless the holders of these leases have fallen silent (rule T8), or their deadlines have passed (rule T9).
+    /// It then has, for each lease, the expiry that the leader has last seen. A lease that still has this expiry was not renewed since, and ends at once.
     /// </summary>
     public IReadOnlyList<long> SilentExpiries { get; init; } = [];
 }

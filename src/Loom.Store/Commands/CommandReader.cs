@@ -121,13 +121,16 @@ internal static class CommandReader
 
     private static LeaseGrantCommand ReadGrant(ref SliceReader reader)
     {
-        bool hasTraits = reader.PeekArrayHeader() == 3;
-        Expect(ref reader, hasTraits ? 3 : 2, "grant");
+        int fields = reader.PeekArrayHeader() is var count and (3 or 4) ? count : 2;
+        Expect(ref reader, fields, "grant");
         return new LeaseGrantCommand(
             reader.ReadInt64(),
             reader.ReadInt64(),
-            hasTraits ? (LeaseTraits)ReadFlags(ref reader, (int)LeaseTraits.All) : LeaseTraits.None
-        );
+            fields > 2 ? (LeaseTraits)ReadFlags(ref reader, (int)LeaseTraits.All) : LeaseTraits.None
+        )
+        {
+            Deadline = fields > 3 ? reader.ReadInt64() : 0,
+        };
     }
 
     private static LeaseRenewCommand ReadRenew(ref SliceReader reader)

@@ -21,6 +21,7 @@ namespace Loom.Store.Commands;
 ///               of the state (uint64). Above the first feature level, that level is a fourth.
 /// compact     = [ revision ] | [ revision, flags ]                  flags: 1 erases
 /// grant       = [ lease, seconds ] | [ lease, seconds, traits ]     traits: 1 ends with its keys, 2 reserved
+///             | [ lease, seconds, traits, deadline ]                from feature level 2 on
 /// revoke      = [ lease ]
 /// renew       = [ lease… ] | [ [ lease… ], [ silence… ] ]           ascending
 /// expire      = [ term, [ lease… ], [ expiry… ]? ]                  ascending
@@ -181,6 +182,13 @@ internal static class CommandWriter
                     writer.WriteInt32(1);
                 }
 
+                break;
+            case LeaseGrantCommand { Deadline: not 0 } timed:
+                writer.WriteArrayHeader(4);
+                writer.WriteInt64(timed.Id);
+                writer.WriteInt64(timed.Seconds);
+                writer.WriteInt32((int)timed.Traits);
+                writer.WriteInt64(timed.Deadline);
                 break;
             case LeaseGrantCommand grant:
                 writer.WriteArrayHeader(grant.Traits == LeaseTraits.None ? 2 : 3);

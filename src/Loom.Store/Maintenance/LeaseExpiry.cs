@@ -34,7 +34,7 @@ internal sealed class LeaseExpiry(
     /// <summary>Returns this member's estimate of the cluster time, in nanoseconds. Any thread may call it.</summary>
     public long ClusterTime(long now, RaftNodeStatus raft) => clock.Read(now, raft);
 
-    public void Tick(long now, RaftNodeStatus raft, bool leads, CancellationToken stop)
+    public void Tick(long now, long date, RaftNodeStatus raft, bool leads, CancellationToken stop)
     {
         // Read the clock at each tick, so that a follower notes when it first saw the newest stamp.
         _ = clock.Read(now, raft);
@@ -50,18 +50,25 @@ internal sealed class LeaseExpiry(
                 Any = machine.Current.Leases > 0,
             }
         );
-        if (order != LeaseOrder.Nothing && underWay.IsCompleted && now >= retryAt)
+        bool isPastDeadline = leads && machine.Current.NextLeaseDeadline <= date;
+        if ((order != LeaseOrder.Nothing || isPastDeadline) && underWay.IsCompleted && now >= retryAt)
         {
-            underWay = ExpireAsync(raft, order == LeaseOrder.Expire ? Due(raft) : [], now, stop);
+            long dueAt = order == LeaseOrder.Expire ? raft.LogTime : -1;
+            underWay = ExpireAsync(() => Next(machine, raft.Term, dueAt, date), now, stop);
         }
     }
 
-    private List<long> Due(RaftNodeStatus raft)
-    {
-        List<long> due = machine.ReadLeases((leases, _) => leases.Due(raft.LogTime, LeasesPerEntry, KeysPerEntry));
-        due.Sort();
-        return due;
-    }
+    /// <summary>
+    /// Returns the command for the leases that are due at a cluster time, or else for those whose deadline has passed.
+    /// If there are none, the command only marks the time.
+    /// </summary>
+    public static LeaseExpireCommand Next(LoomStateMachine machine, long term, long clusterTime, long date) =>
+        machine.ReadLeases(
+            (leases, _) =>
+                leases.Due(clusterTime, LeasesPerEntry, KeysPerEntry) is { Count: > 0 } due
+                    ? new LeaseExpireCommand(term, [.. due.Order()])
+                    : LeaseDeadlines.End(term, leases.PastDeadline(date, LeasesPerEntry, KeysPerEntry))
+        );
 
     /// <summary>
     /// Proposes the expiry of leases, and continues at once while more are due, because each lease waits behind all
@@ -69,15 +76,16 @@ internal sealed class LeaseExpiry(
     /// the log first survives. An entry that expires no lease may have reached another leader, so the loop then stops
     /// until the next tick.
     /// </summary>
-    private async Task ExpireAsync(RaftNodeStatus raft, List<long> due, long now, CancellationToken stop)
+    private async Task ExpireAsync(Func<LeaseExpireCommand> next, long now, CancellationToken stop)
     {
+        LeaseExpireCommand command = next();
         try
         {
             ProposalResult result;
             do
             {
-                result = await propose(new LeaseExpireCommand(raft.Term, due), stop).ConfigureAwait(false);
-            } while (result.Outcome.Extra > 0 && (due = Due(raft)).Count > 0);
+                result = await propose(command, stop).ConfigureAwait(false);
+            } while (result.Outcome.Extra > 0 && (command = next()).Ids.Count > 0);
         }
         catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
         {
@@ -86,7 +94,7 @@ internal sealed class LeaseExpiry(
                 StoreEvents.LeaseExpiryRetried,
                 exception,
                 "{Count} leases could not be ended, and it will be tried again",
-                due.Count
+                command.Ids.Count
             );
         }
     }

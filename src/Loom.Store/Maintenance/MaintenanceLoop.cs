@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.Core.Diagnostics;
+using Loom.Core.Runtime;
 using Loom.Core.Subscriptions;
 using Loom.Raft;
 using Loom.Store.Apply;
@@ -42,6 +43,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private readonly HistoryRoom history;
     private readonly AutoCompaction compaction = new();
     private readonly Func<long> date;
+    private readonly SteadyDate steadyDate = new();
     private readonly LeaseExpiry leases;
     private readonly LeaseEviction eviction;
     private readonly LeaseWarning leaseWarning;
@@ -159,6 +161,10 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
     /// <summary>This member's estimate of the cluster time, in nanoseconds. Any thread may read it.</summary>
     public long ClusterTime => leases.ClusterTime(Now, node.Status);
+
+    /// <summary>The dates by which the deadlines of leases are checked and set. Any thread may read them.</summary>
+    public (long Earliest, long Latest) LeaseDates =>
+        steadyDate.Read((long)BootTime.For(time).GetElapsedTime(0).TotalMilliseconds, date());
 
     /// <summary>Starts the loop. Its first check runs at once, and may already propose a command.</summary>
     public void Start()
@@ -302,7 +308,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         bool leads = raft.Leader == raft.MemberId && !raft.NoQuorum && !state.IsAwaited;
         history.Tick(raft, leads, stop);
         CheckSpace(now, raft, state, leads, stop);
-        leases.Tick(now, raft, leads, stop);
+        leases.Tick(now, LeaseDates.Earliest, raft, leads, stop);
         eviction.Tick(raft, stop);
         leaseWarning.Tick(now, state);
         builds.Wake();

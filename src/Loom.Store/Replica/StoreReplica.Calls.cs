@@ -548,6 +548,12 @@ internal sealed partial class StoreReplica
     /// </summary>
     private long AgreedDate() => StoreTime.IsAgreed(Time) ? Math.Max(0, Time.GetUtcNow().ToUnixTimeMilliseconds()) : 0;
 
+    /// <inheritdoc cref="Maintenance.MaintenanceLoop.LeaseDates"/>
+    public (long Earliest, long Latest) LeaseDates => maintenance.LeaseDates;
+
+    /// <inheritdoc cref="FeatureGate.Level"/>
+    public int Level => features.Level;
+
     /// <summary>Calls a function with the dates of the revisions, corrected by the present date (rule T7).</summary>
     public T ReadDates<T>(Func<State.RevisionTimes, T> read)
     {

@@ -9,8 +9,8 @@ namespace Loom.Store.Rules;
 /// <remarks>
 /// The only clock is the cluster time in the entry (rule T5). So every replica ends a lease at the same entry, and no
 /// leader can end one early, whatever it believes the time to be. A lease ends only by an entry. Until then it can be
-/// renewed and used, even if it is due. The exception is a lease whose holder has asked for a silence timeout
-/// (rule T8).
+/// renewed and used, even if it is due. The exceptions are a lease whose holder has asked for a silence timeout
+/// (rule T8), and a lease with a deadline (rule T9).
 /// </remarks>
 internal static class LeaseRule
 {
@@ -29,7 +29,8 @@ internal static class LeaseRule
             return Decision.Refuse(refusal, state.Revision);
         }
 
-        state.Batch.SetLease(Lease.From(grant.Id, grant.Seconds, state.ClusterTime, owner, traits));
+        Lease lease = Lease.From(grant.Id, grant.Seconds, state.ClusterTime, owner, traits);
+        state.Batch.SetLease(lease with { Deadline = grant.Deadline });
         return new Decision(new Outcome(0, 0, state.Revision, 0), wantsResult ? new Revision(state.Revision) : null);
     }
 

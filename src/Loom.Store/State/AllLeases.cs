@@ -14,7 +14,9 @@ namespace Loom.Store.State;
 /// header:  u8 format = 2 | u32 count | u16 owners | the owners' names, ascending, each as u16 length and UTF-8
 /// lease:   i64 id | i64 granted seconds | i64 expiry in cluster time, ns | u16 owner and traits
 /// </code>
-/// <para>The last field has the position of the lease's owner among the names, counted from 1, or 0 for none. Its two
+/// <para>Format 3 is written if any lease has a <see cref="Lease.Deadline"/>, which needs feature level 2. It adds that
+/// as an i64 to each lease.</para>
+/// <para>The u16 has the position of the lease's owner among the names, counted from 1, or 0 for none. Its two
 /// highest bits are the traits. The encoding is little-endian, and has no checksum of its own (see
 /// <see cref="State.MachineState"/>).</para>
 /// </remarks>
@@ -22,6 +24,7 @@ internal sealed class AllLeases
 {
     private const string Part = "The table of leases";
     private const byte Format = 2;
+    private const byte FormatWithDeadlines = 3;
     private const int HeaderBytes = 7;
     private const int EntryBytes = 26;
 
@@ -51,8 +54,18 @@ internal sealed class AllLeases
     /// <summary>The cluster time at which the next lease is due, or long.MaxValue if there is none.</summary>
     public long NextExpiry => Count > 0 ? pages[0][0].Expiry : long.MaxValue;
 
+    /// <inheritdoc cref="LeaseTable.NextDeadline"/>
+    public long NextDeadline =>
+        InOrder
+            .Select(static lease => lease.Deadline)
+            .Where(static date => date != 0)
+            .DefaultIfEmpty(long.MaxValue)
+            .Min();
+
     public int EncodedBytes =>
-        HeaderBytes + Owners.Sum(name => 2 + Encoding.UTF8.GetByteCount(name)) + (Count * EntryBytes);
+        HeaderBytes + Owners.Sum(name => 2 + Encoding.UTF8.GetByteCount(name)) + (Count * BytesOfEntry(HasDeadlines));
+
+    private bool HasDeadlines => NextDeadline != long.MaxValue;
 
     // The owners are collected only when the copy is encoded, so that the applier does not wait for it.
     private string[] Owners =>
@@ -66,7 +79,8 @@ internal sealed class AllLeases
     public void Encode(WireWriter writer)
     {
         string[] names = Owners;
-        writer.Byte(Format);
+        bool hasDeadlines = HasDeadlines;
+        writer.Byte(hasDeadlines ? FormatWithDeadlines : Format);
         writer.Int32(Count);
         writer.UInt16(names.Length);
         Array.ForEach(names, writer.ShortText);
@@ -75,6 +89,10 @@ internal sealed class AllLeases
             Encode(lease, writer);
             int place = lease.Owner is null ? 0 : 1 + Array.BinarySearch(names, lease.Owner, StringComparer.Ordinal);
             writer.UInt16(place | ((int)lease.Traits << TraitsShift));
+            if (hasDeadlines)
+            {
+                writer.Int64(lease.Deadline);
+            }
         }
     }
 
@@ -93,10 +111,19 @@ internal sealed class AllLeases
 
     private static AllLeases Read(ref WireReader reader)
     {
-        StateErrors.RequireFormat(Part, reader.Byte(), Format);
+        byte format = reader.Byte();
+        if (format is not (Format or FormatWithDeadlines))
+        {
+            throw Raft.Model.OtherVersion.OfFormat(Part, format, FormatWithDeadlines);
+        }
+
+        bool hasDeadlines = format == FormatWithDeadlines;
         uint count = reader.UInt32();
         string[] owners = ReadOwners(ref reader);
-        if (count > LeaseTable.MaxLeases + LeaseTable.ReservedLeases || reader.Remaining != count * EntryBytes)
+        if (
+            count > LeaseTable.MaxLeases + LeaseTable.ReservedLeases
+            || reader.Remaining != count * BytesOfEntry(hasDeadlines)
+        )
         {
             throw Damaged($"{count} leases in {reader.Remaining} bytes");
         }
@@ -104,7 +131,7 @@ internal sealed class AllLeases
         Lease[] leases = new Lease[count];
         for (int i = 0; i < leases.Length; i++)
         {
-            leases[i] = ReadLease(ref reader, owners);
+            leases[i] = ReadLease(ref reader, owners, hasDeadlines);
             if (leases[i].Id == 0 || leases[i].GrantedSeconds is < 1 or > Lease.MaxSeconds || leases[i].Expiry < 0)
             {
                 throw Damaged($"{leases[i]}");
@@ -119,7 +146,9 @@ internal sealed class AllLeases
         return new AllLeases(leases);
     }
 
-    private static Lease ReadLease(ref WireReader reader, string[] owners)
+    private static int BytesOfEntry(bool hasDeadlines) => EntryBytes + (hasDeadlines ? sizeof(long) : 0);
+
+    private static Lease ReadLease(ref WireReader reader, string[] owners, bool hasDeadlines)
     {
         Lease lease = new(reader.Int64(), reader.Int64(), reader.Int64());
         int last = reader.UInt16();
@@ -127,6 +156,7 @@ internal sealed class AllLeases
         {
             Owner = OwnerAt(last & ((1 << TraitsShift) - 1), owners),
             Traits = (LeaseTraits)(last >> TraitsShift),
+            Deadline = hasDeadlines ? reader.Int64() : 0,
         };
     }
 

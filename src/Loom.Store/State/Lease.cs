@@ -31,6 +31,12 @@ internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry,
 
     public LeaseTraits Traits { get; init; }
 
+    /// <summary>
+    /// The agreed date at which the leader ends the lease even if it is not due, in milliseconds since 1970 (rule T9). It
+    /// is 0 if the lease has a holder, which needs the margin of cluster time: it is a lock's, or was ever renewed.
+    /// </summary>
+    public long Deadline { get; init; }
+
     public bool EndsWithKeys => (Traits & LeaseTraits.EndsWithKeys) != 0;
 
     /// <summary>
@@ -58,10 +64,10 @@ internal readonly record struct Lease(long Id, long GrantedSeconds, long Expiry,
     }
 
     /// <summary>Returns the lease in the state <see cref="IsEnding"/>.</summary>
-    public Lease Ending() => this with { Expiry = 0 };
+    public Lease Ending() => this with { Expiry = 0, Deadline = 0 };
 
     /// <summary>Returns the lease with its TTL restarted at this cluster time.</summary>
-    public Lease Renewed(long clusterTime) => this with { Expiry = After(clusterTime, GrantedSeconds) };
+    public Lease Renewed(long clusterTime) => this with { Expiry = After(clusterTime, GrantedSeconds), Deadline = 0 };
 
     /// <summary>
     /// Returns a lease that ends with its keys, after it has got its first key. It now lasts for its full TTL, counted

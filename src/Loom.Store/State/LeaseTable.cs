@@ -45,6 +45,7 @@ internal sealed class LeaseTable : ILeaseKeys
     // The memory of one lease, and of one attached key beside its bytes: objects, nodes of trees, and the entry of a
     // dictionary that has just doubled.
     private const int LeaseBytes = 256;
+    private const int DeadlineBytes = 64;
     private const int AttachedKeyBytes = 192;
 
     private static readonly ImmutableSortedSet<ReadOnlyMemory<byte>> NoKeys = ImmutableSortedSet.Create<
@@ -53,6 +54,7 @@ internal sealed class LeaseTable : ILeaseKeys
 
     private readonly Dictionary<long, KeptLease> leases = [];
     private readonly LeasesByExpiry byExpiry = new();
+    private readonly SortedSet<(long Deadline, long Id)> byDeadline = [];
     private readonly Dictionary<ReadOnlyMemory<byte>, KeptLease> byKey = new(KeyEquality.Instance);
     private readonly Dictionary<string, Owner> owners = new(StringComparer.Ordinal);
     private readonly LeasePool ordinary = new();
@@ -74,10 +76,17 @@ internal sealed class LeaseTable : ILeaseKeys
     public int Keys => byKey.Count;
 
     /// <summary>The memory of this table, which has its own copy of each attached key.</summary>
-    public long MemoryBytes => ((long)Count * LeaseBytes) + ((long)Keys * AttachedKeyBytes) + keyBytes;
+    public long MemoryBytes =>
+        ((long)Count * LeaseBytes)
+        + ((long)byDeadline.Count * DeadlineBytes)
+        + ((long)Keys * AttachedKeyBytes)
+        + keyBytes;
 
     /// <summary>The cluster time at which the next lease is due, or long.MaxValue if there is none.</summary>
     public long NextExpiry => byExpiry.NextExpiry;
+
+    /// <summary>The earliest <see cref="Lease.Deadline"/>, or long.MaxValue if no lease has one.</summary>
+    public long NextDeadline => byDeadline.Count > 0 ? byDeadline.Min.Deadline : long.MaxValue;
 
     /// <summary>
     /// Builds the table of a loaded state from its leases, and from the lease of each live key that has one.
@@ -169,12 +178,16 @@ internal sealed class LeaseTable : ILeaseKeys
         }
         else
         {
-            byExpiry.Remove(kept.Lease);
+            Unlist(kept.Lease);
         }
 
         // All leases of an owner share one string.
         kept.Lease = lease with { Owner = kept.Owner?.Name };
         byExpiry.Add(kept.Lease);
+        if (lease.Deadline != 0)
+        {
+            byDeadline.Add((lease.Deadline, lease.Id));
+        }
     }
 
     /// <summary>Removes a lease. The same entry must have deleted its keys before.</summary>
@@ -182,7 +195,7 @@ internal sealed class LeaseTable : ILeaseKeys
     {
         if (leases.Remove(id, out KeptLease? lease))
         {
-            byExpiry.Remove(lease.Lease);
+            Unlist(lease.Lease);
             AddToCounts(lease.Lease, -1);
             if (lease.Owner is { } owner && --owner.Leases == 0)
             {
@@ -244,22 +257,45 @@ internal sealed class LeaseTable : ILeaseKeys
     /// Returns the ids of leases that are due, the most overdue first, within both limits. If any is due it returns at
     /// least one, however many keys that has.
     /// </summary>
-    public List<long> Due(long clusterTime, int maxLeases, int maxKeys)
+    public List<long> Due(long clusterTime, int maxLeases, int maxKeys) =>
+        [
+            .. Within(byExpiry.Now.TakeWhile(lease => lease.IsDue(clusterTime)), maxLeases, maxKeys)
+                .Select(lease => lease.Id),
+        ];
+
+    /// <summary>Returns the leases whose deadline has passed at this date, within the limits of <see cref="Due"/>.</summary>
+    public List<Lease> PastDeadline(long date, int maxLeases, int maxKeys) =>
+        Within(
+            byDeadline.TakeWhile(one => one.Deadline <= date).Select(one => leases[one.Id].Lease),
+            maxLeases,
+            maxKeys
+        );
+
+    private List<Lease> Within(IEnumerable<Lease> candidates, int maxLeases, int maxKeys)
     {
-        List<long> due = [];
+        List<Lease> taken = [];
         long keys = 0;
-        foreach (Lease lease in byExpiry.Now)
+        foreach (Lease lease in candidates)
         {
             keys += leases[lease.Id].Keys.Count;
-            if (!lease.IsDue(clusterTime) || due.Count == maxLeases || (keys > maxKeys && due.Count > 0))
+            if (taken.Count == maxLeases || (keys > maxKeys && taken.Count > 0))
             {
                 break;
             }
 
-            due.Add(lease.Id);
+            taken.Add(lease);
         }
 
-        return due;
+        return taken;
+    }
+
+    private void Unlist(in Lease lease)
+    {
+        byExpiry.Remove(lease);
+        if (lease.Deadline != 0)
+        {
+            byDeadline.Remove((lease.Deadline, lease.Id));
+        }
     }
 
     private void AddToCounts(in Lease lease, int change)

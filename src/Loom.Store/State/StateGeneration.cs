@@ -20,6 +20,7 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
     private int publishedLeases = state.Leases.Count;
     private long publishedLeaseBytes;
     private long publishedLeaseExpiry = state.Leases.NextExpiry;
+    private long publishedLeaseDeadline = state.Leases.NextDeadline;
     private long recordsHeld = content.Records;
     private long bytesHeld = content.Bytes;
     private long historyVersions;
@@ -76,6 +77,9 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
 
     /// <summary>The cluster time at which the next lease is due, or long.MaxValue if there is none.</summary>
     public long NextLeaseExpiry => Volatile.Read(ref publishedLeaseExpiry);
+
+    /// <inheritdoc cref="LeaseTable.NextDeadline"/>
+    public long NextLeaseDeadline => Volatile.Read(ref publishedLeaseDeadline);
 
     /// <summary>The users and roles, with the revision since which they have been in force.</summary>
     public PublishedAuth Auth => Volatile.Read(ref publishedAuth);
@@ -199,6 +203,7 @@ internal sealed class StateGeneration(KeyIndex index, IRecordStore records, Mach
         Volatile.Write(ref publishedLeaseBytes, leases.MemoryBytes);
         LeaseShare = leases.UsedShare;
         Volatile.Write(ref publishedLeaseExpiry, leases.NextExpiry);
+        Volatile.Write(ref publishedLeaseDeadline, leases.NextDeadline);
     }
 
     /// <summary>

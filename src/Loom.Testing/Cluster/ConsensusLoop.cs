@@ -3,6 +3,8 @@ using Loom.Raft.Host;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Store.Commands;
+using Loom.Store.Maintenance;
+using Loom.Store.State;
 
 namespace Loom.Testing.Cluster;
 
@@ -24,8 +26,7 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
     private const long Round = 10_000;
 
     private const long NanosecondsPerTick = 100;
-    private const int LeasesPerEntry = 250;
-    private const int KeysPerEntry = 10_000;
+    private const long MaxMilliseconds = long.MaxValue / TimeSpan.TicksPerMillisecond;
 
     private readonly long electionTimeout = options.ElectionTimeout.Ticks * NanosecondsPerTick;
 
@@ -101,23 +102,32 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
     /// Lets up to <paramref name="ticks"/> of the test's clock pass for the leases, but only until the next lease is
     /// due, and expires what is due. Without a leader the leases stand still, as in a real cluster (rule T5).
     /// </summary>
+    /// <param name="ticks">The most time that may pass.</param>
+    /// <param name="date">The test's date before that time, by which leases with a deadline end (rule T9).</param>
     /// <returns>How many ticks have passed.</returns>
-    public long Pass(long ticks)
+    public long Pass(long ticks, DateTimeOffset date)
     {
         if (Leader is not { } leader)
         {
             return ticks;
         }
 
-        ticks = Math.Clamp((leader.Machine.Current.NextLeaseExpiry - LeaseTime.Now) / NanosecondsPerTick, 1, ticks);
+        StateGeneration state = leader.Machine.Current;
+        long untilExpiry = (state.NextLeaseExpiry - LeaseTime.Now) / NanosecondsPerTick;
+        long millisecondsLeft = Math.Min(
+            state.NextLeaseDeadline - Math.Max(0, date.ToUnixTimeMilliseconds()),
+            MaxMilliseconds
+        );
+        ticks = Math.Clamp(Math.Min(untilExpiry, millisecondsLeft * TimeSpan.TicksPerMillisecond), 1, ticks);
         LeaseTime.Pass(ticks * NanosecondsPerTick);
-        while (leader.Machine.Current.NextLeaseExpiry <= LeaseTime.Now)
+        long reached = date.AddTicks(ticks).ToUnixTimeMilliseconds();
+        long term = leader.Board.Status.Term;
+        while (
+            leader.Machine.Current is var now
+            && (now.NextLeaseExpiry <= LeaseTime.Now || now.NextLeaseDeadline <= reached)
+        )
         {
-            List<long> due = leader.Machine.ReadLeases(
-                (leases, _) => leases.Due(LeaseTime.Now, LeasesPerEntry, KeysPerEntry)
-            );
-            due.Sort();
-            byte[] payload = CommandWriter.Encode(new LeaseExpireCommand(leader.Board.Status.Term, due));
+            byte[] payload = CommandWriter.Encode(LeaseExpiry.Next(leader.Machine, term, LeaseTime.Now, reached));
 
             // An alarm of the cluster may refuse this entry. The leases then stay, as in a real cluster.
             if (Propose(leader, payload, isReserved: true).Outcome.Code != 0)

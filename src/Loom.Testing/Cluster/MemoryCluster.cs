@@ -158,7 +158,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
     private long Pass(long ticks)
     {
         writes.Execute();
-        return loop.Pass(ticks);
+        return loop.Pass(ticks, clock.UtcNow);
     }
 
     private MemberDisk Find(string datacenter) =>

@@ -201,6 +201,35 @@ internal sealed class SharedLeaseTests
             );
     }
 
+    [Test]
+    [Category(Tier.Slow)]
+    [Needs(Need.OwnStore)]
+    public async Task A_cluster_that_is_short_of_leases_lets_more_puts_share_one()
+    {
+        const int Others = (LeaseTable.MaxForTimeToLive / 2) + 1;
+        await using LoomStore store = ImmediateNode.OpenStore(out _);
+        store.Replica.Machine.ReadLeases(
+            (leases, _) =>
+            {
+                while (leases.Count < Others)
+                {
+                    leases.Set(Lease.From(leases.Count + 1, 100_000_000, 0));
+                }
+
+                return 0;
+            }
+        );
+        await store.Leases.GrantAsync(Day);
+
+        // Falling times are the worst case: each is a little too short for the lease before it.
+        for (int i = 0; i < 500; i++)
+        {
+            await store.PutAsync($"falling/{i}", i, Day * (20 - (i / 50.0)));
+        }
+
+        Assert.That(store.Replica.Machine.Current.Leases - Others, Is.AtMost(1 + 75));
+    }
+
     private static async Task<int> CountAsync(ILoomStore store) => (await store.Leases.ListAsync()).Ids.Count;
 
     private static async Task RunOneJobAsync(ILoomStore store, Func<JobContext, CancellationToken, Task> handler)

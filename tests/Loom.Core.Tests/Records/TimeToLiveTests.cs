@@ -1,5 +1,5 @@
 using Loom.Core.Records;
-using Loom.Raft.Consensus;
+using Loom.Testing;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -33,7 +33,7 @@ internal sealed class TimeToLiveTests
         await store.PassAsync(node, Day);
         Assert.That((map.Get(1), store.Get<int>("n")), Is.EqualTo((large with { Age = 2 }, 2)));
 
-        await store.PassAsync(node, (Day * 0.02) + TimeSpan.FromSeconds(3));
+        await store.PassAsync(node, TimeSpan.FromSeconds(3));
         Assert.That(
             await map.OrderBy(user => user.Age).KeysByIndexAsync("age"),
             Is.EqualTo(new[] { 2 }),
@@ -43,27 +43,35 @@ internal sealed class TimeToLiveTests
         Assert.That(store.RawKeys(), Is.Empty);
     }
 
-    // The tooltip of PutAsync and the pages give these figures. The test store has no margin for clocks, so the test
-    // moves it by the time that a real leader counts.
+    // The test store's leases have no margin for clocks. So it first loses an outage, which only the date shows.
     [Test]
     [Needs(Need.Memory)]
-    public async Task A_time_to_live_of_100_seconds_lasts_110_to_113([Values(0, 1, 2)] int way)
+    public async Task A_value_expires_at_most_3_seconds_late([Values(60, 86_400)] int seconds, [Range(0, 3)] int way)
     {
-        await using SuiteStore test = new();
-        ILoomStore store = test.Store;
-        TimeSpan asked = TimeSpan.FromSeconds(100);
+        await using LoomTestCluster test = new();
+        LoomStore store = test[test.Datacenters[0]];
+        TimeSpan asked = TimeSpan.FromSeconds(seconds);
+        TimeSpan outage = asked / 2;
 
-        // The last way finds a known lease with the longest time that it may share.
-        await store.PutAsync("other", 1, way == 2 ? TimeSpan.FromSeconds(100.9) : Day);
-        await (way == 1 ? store.CommitAsync(t => t.Put("k", 1, asked)) : store.PutAsync("k", 1, asked));
+        // This way finds a known lease with the longest time that it may share.
+        await store.PutAsync("other", 1, way == 2 ? asked + TimeSpan.FromSeconds(0.9) : 9 * Day);
+        await (
+            way switch
+            {
+                1 => store.CommitAsync(t => t.Put("k", 1, asked)),
+                3 => store.PutAsync("k", "1", (await store.Leases.GrantAsync(asked)).Id),
+                _ => (Task)store.PutAsync("k", 1, asked),
+            }
+        );
 
-        await test.AdvanceAsync(CountedByLeader(110));
-        Assert.That(store.Local().Get("k"), Is.Not.Null);
-        await test.AdvanceAsync(CountedByLeader(3));
-        Assert.That(store.Local().Get("k"), Is.Null);
-
-        static TimeSpan CountedByLeader(int seconds) =>
-            TimeSpan.FromTicks(ClusterTime.AtLeast(seconds * TimeSpan.TicksPerSecond));
+        test.Cut(test.Datacenters[1]);
+        test.Cut(test.Datacenters[2]);
+        await test.AdvanceAsync(outage);
+        test.Heal();
+        await test.AdvanceAsync(asked - outage - TimeSpan.FromMilliseconds(1));
+        Assert.That(store.Get("k"), Is.Not.Null);
+        await test.AdvanceAsync(TimeSpan.FromSeconds(2.5));
+        Assert.That(store.Get("k"), Is.Null);
     }
 
     [Test]
@@ -93,14 +101,6 @@ internal sealed class TimeToLiveTests
         }
 
         Assert.That((await store.Leases.ListAsync()).Ids, Has.Count.EqualTo(2));
-
-        // Falling times are the worst case: each is a little too short for the lease before it.
-        for (int i = 0; i < 500; i++)
-        {
-            await store.PutAsync($"falling/{i}", i, Day * (20 - (i / 50.0)));
-        }
-
-        Assert.That((await store.Leases.ListAsync()).Ids, Has.Count.AtMost(2 + 75));
     }
 
     [Test]

@@ -26,6 +26,7 @@ internal static class GoldenScripts
             ("groups", Groups),
             ("conditions", Comparisons),
             ("leases", Leases),
+            ("deadlines", Deadlines),
             ("limits", Limits),
             ("tokens", Tokens),
             ("import", Import),
@@ -162,6 +163,24 @@ internal static class GoldenScripts
         {
             log.Add(new TransactionCommand(new([condition], [Delete("none")], [])));
         }
+    }
+
+    private static void Deadlines(GoldenLog log)
+    {
+        log.Add(new LeaseGrantCommand(1, 100, LeaseTraits.EndsWithKeys) { Deadline = 1_900_000_000_000 });
+        log.Add(new LeaseGrantCommand(2, 100) { Deadline = 1_900_000_002_000 });
+        log.Add(new LeaseGrantCommand(3, 100) { Deadline = 1_900_000_002_000 });
+        log.Time = Second;
+        log.Add(Put("a") with { Lease = new(1) }, Put("b") with { Lease = new(2) }, Put("c") with { Lease = new(3) });
+
+        // The renewal removes the deadline, and so this lease survives.
+        log.Add(new LeaseRenewCommand([2]));
+        log.Add(
+            new LeaseExpireCommand(LeaderTerm, [1, 2, 3])
+            {
+                SilentExpiries = [100 * Second, 100 * Second, 100 * Second],
+            }
+        );
     }
 
     private static void Leases(GoldenLog log)

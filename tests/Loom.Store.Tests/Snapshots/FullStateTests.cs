@@ -62,7 +62,7 @@ internal sealed class FullStateTests
     {
         string[] owners = [.. Enumerable.Range(0, LeaseTable.MaxOwners).Select(LongName)];
         IEnumerable<int> ids = Enumerable.Range(1, LeaseTable.MaxLeases + LeaseTable.ReservedLeases);
-        return new([.. ids.Select(id => new Lease(id, 1, id, owners[id % owners.Length]))]);
+        return new([.. ids.Select(id => new Lease(id, 1, id, owners[id % owners.Length]) { Deadline = id })]);
     }
 
     private static AuthState FullAuth()

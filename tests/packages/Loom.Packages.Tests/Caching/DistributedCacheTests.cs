@@ -150,15 +150,17 @@ internal sealed class DistributedCacheTests
     {
         await Cache.SetStringAsync("a", "1", options: new() { SlidingExpiration = Hour });
         long before = Store.Status.Revision.Number;
-        for (int second = 0; second < 600; second++)
+        for (int read = 0; read < 70; read++)
         {
-            clock.Advance(TimeSpan.FromSeconds(1));
+            clock.Advance(TimeSpan.FromMilliseconds(100));
             await Cache.GetAsync("a");
         }
 
-        Assert.That(Store.Status.Revision.Number - before, Is.EqualTo(3), "one write in three minutes");
+        Assert.That(Store.Status.Revision.Number - before, Is.EqualTo(3), "one write in two seconds");
         clock.Advance(Hour - Tick);
         Assert.That(Cache.GetString("a"), Is.EqualTo("1"));
+        clock.Advance(Hour + TimeSpan.FromSeconds(3));
+        Assert.That(Cache.GetString("a"), Is.Null);
     }
 
     [Test]
