@@ -6,6 +6,7 @@ using Loom.Platform.Tls;
 using Loom.Raft;
 using Loom.Raft.Platform;
 using Loom.Raft.Rpc;
+using Loom.Store.Access;
 using Loom.Store.Apply;
 using Loom.Store.Audit;
 using Loom.Store.Backups;
@@ -76,7 +77,12 @@ internal static class LoomStoreFactory
             Trimming = { Now = static () => MonotonicClock.Nanoseconds },
         };
         RaftNodeOptions raft = copy.ToRaft();
+        PeerLogins logins = new(machine, copy.PasswordCost, TimeProvider.System);
+        raft.Logins = logins;
+        raft.OnLockedOut = machine.LockOut;
         raft.OnReplaced = machine.EndHistory;
+        raft.OnCopying = lineage => scratch?.DeleteLeftovers(lineage);
+        raft.KeepsState = () => scratch?.IsKept == true;
         raft.LastWriteIndex = () => machine.LastWriteIndex;
         raft.LacksData = () => machine.Records is IStoredRecords { Repair.LacksCopies: true };
         raft.AppliedCommands = () => machine.AppliedCommands;
@@ -111,13 +117,14 @@ internal static class LoomStoreFactory
                 machine.HasState = () => HasState(opened.Status);
             }
 
+            logins.MarkLoaded();
             WarnAtStart(copy, node);
             StoreMetrics metrics = new(copy.Name, copy.DataDirectory);
             StoreReplica replica = new(node, machine, copy, () => Posix.FreeBytes(copy.DataDirectory), metrics: metrics)
             {
                 Observer = new WriteObserver(node, copy.Name, Log(copy)),
                 Events = events,
-                Scratch = scratch,
+                Scratch = scratch is null ? null : new ObserverCopy(scratch, node, machine, Log(copy)),
                 Certificates = MonitorCertificates(copy),
                 ClusterToken = () => node.ClusterToken,
             };

@@ -26,6 +26,8 @@ public sealed class ObserverNodeTests
             {
                 ["LOOM_SEEDS"] = cluster["east"].PeerUrl,
                 ["LOOM_INITIAL_CLUSTER_TOKEN"] = ProcessCluster.Token,
+                ["LOOM_OBSERVER_USER"] = "root",
+                ["LOOM_OBSERVER_PASSWORD"] = "pw",
                 ["TMPDIR"] = home,
             }
         );
@@ -41,7 +43,7 @@ public sealed class ObserverNodeTests
         await ServesEtcdctlAsync(cluster);
         await IsCountedAsync(cluster);
         await NamesAMemberAsync(cluster);
-        ChecksUsers();
+        await ChecksUsersAsync();
 
         cluster["west"].Kill();
         await Wait.UntilAsync(() => Try("--user=root:pw", "put", "colour", "blue") == "OK\n");
@@ -99,12 +101,12 @@ public sealed class ObserverNodeTests
         await SaysAsync(() => Cli("audit"), call);
     }
 
-    private void ChecksUsers()
+    private async Task ChecksUsersAsync()
     {
         Ctl("user", "add", "root:pw");
         Ctl("user", "grant-role", "root", "root");
         Ctl("auth", "enable");
-        Assert.That(Try("get", "colour"), Does.Contain("user name is empty"));
+        await SaysAsync(() => Try("get", "colour"), "user name is empty");
         Assert.That(Ctl("--user=root:pw", "put", "colour", "green"), Is.EqualTo("OK\n"));
     }
 

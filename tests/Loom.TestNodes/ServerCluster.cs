@@ -23,7 +23,7 @@ internal sealed class ServerCluster(InProcessCluster<TestServer> cluster) : IAsy
 
     public TestServer Observer => cluster["observer"];
 
-    /// <summary>Returns a cluster without keys, leases and users. Its revision may be any.</summary>
+    /// <summary>Returns a cluster without keys and leases, and with only the observer's user. Its revision may be any.</summary>
     public static Task<ServerCluster> RentAsync()
     {
         if (Idle.TryPop(out ServerCluster? idle))
@@ -90,10 +90,19 @@ internal sealed class ServerCluster(InProcessCluster<TestServer> cluster) : IAsy
     private static async Task<ServerCluster> StartAsync()
     {
         InProcessCluster<TestServer> cluster = await new TestServer.Kind().StartClusterAsync(ClusterLayout.OfVoters(3));
-        TestServer observer = new($"Loom:Seeds={cluster.Layout.PeerUrlOf("m0")}", "Loom:Datacenter=edge");
+        TestServer observer = new(
+            $"Loom:Seeds={cluster.Layout.PeerUrlOf("m0")}",
+            "Loom:Datacenter=edge",
+            "Loom:User=observer",
+            "Loom:Password=observer"
+        );
         cluster.Add("observer", observer);
         await observer.StartAsync();
         await Wait.UntilAsync(() => observer.Store.Cluster.Members.All(member => member.ClientUrls.Count > 0));
+
+        // A test may enable authentication, and the observer must then log in.
+        await observer.Store.Auth.AddUserAsync("observer", "observer");
+        await observer.Store.Auth.GrantRoleAsync("observer", "root");
         return new ServerCluster(cluster) { firstUsers = await observer.Store.Auth.GetStatusAsync() };
     }
 

@@ -42,14 +42,14 @@ internal static class Checks
     public static readonly Check ObserverStranded = Add(
         "observer-stranded",
         "An observer has data, and no member feeds it",
-        "Its members are down, or a cluster has their addresses that was not restored from the observer's. The observer serves old data in local reads. It may hold the newest copy, which a restart deletes.",
-        "Start the members. If all are lost, restore their archive. Without a recent one, save the observer's data: loom backup save FILE --endpoints OBSERVER. Add --backup-key-file if the members have it. Restore that file with --replaces: docs/operate/restore.md. The observer then ends, and its supervisor starts it again. Restart it before that only to give its data up."
+        "Its members are down, or a cluster has their addresses that was not restored from the observer's. The observer serves old data in local reads. It may hold the newest copy. A restart leaves that in its folder, and starts empty.",
+        "Start the members. If all are lost, restore their archive. Without a recent one, save the observer's data: loom backup save FILE --endpoints OBSERVER. Add --backup-key-file if the members have it. Restore that file with --replaces: docs/operate/restore.md. The observer then ends, and its supervisor starts it again. If it has stopped, use --observer-dir FOLDER instead of --endpoints."
     );
 
     public static readonly Check ObserverNewer = Add(
         "observer-newer",
         "An observer has writes that the cluster has lost",
-        "The members came back from a backup, from a minority, or from older copies of their disks. The observer has later writes, which callers saw acknowledged. It may have their only copy, which a restart deletes. So it stays up, and no member feeds it.",
+        "The members came back from a backup, from a minority, or from older copies of their disks. The observer has later writes, which callers saw acknowledged. It may have their only copy. So it stays up, and no member feeds it.",
         "To keep those writes, run: loom backup save FILE --endpoints OBSERVER. To read that file, run: loom backup restore FILE --data-dir COPY --bump-revision 0. Serve COPY on other ports, and write back the keys that you need. Then restart the observer. If you do not need the writes, only restart it."
     );
 
@@ -434,14 +434,14 @@ internal static class Checks
     public static readonly Check PeerPortOpen = Add(
         "peer-port-open",
         "Any program can pose as a member",
-        "Other machines reach the peer port, and it asks for no certificate. Users and roles do not protect this port.",
+        "Other machines reach the peer port, and it asks for no certificate. Users are not enabled either.",
         "Use https peer URLs with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file (LoomOptions.PeerTls). If a firewall admits only the members, add: --ignore peer-port-open."
     );
 
     public static readonly Check UsersBypassed = Add(
         "users-bypassed",
-        "The peer port bypasses users and roles",
-        "Users are enabled, but the peer port asks for no certificate. Any program that reaches it can join as an observer, and read and change all keys without a login.",
+        "The peer port can bypass users and roles",
+        "Users are enabled, but the peer port asks for no certificate. Observers must log in there, but members have no password. A program that reads their traffic, or takes over the address of one, can read and change all keys.",
         "Use https peer URLs with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file (LoomOptions.PeerTls). If a firewall admits only members and observers, add: --ignore users-bypassed."
     );
 

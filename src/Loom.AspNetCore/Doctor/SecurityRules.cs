@@ -58,7 +58,7 @@ internal static class SecurityRules
         {
             Check check = one.Root.UsersEnabled == true ? Checks.UsersBypassed : Checks.PeerPortOpen;
             yield return check.Warning(
-                $"{one.Name} takes any caller for a member at {Words.List(one.Root.OpenPeerUrls)}.",
+                $"{one.Name} checks no certificates of members at {Words.List(one.Root.OpenPeerUrls)}.",
                 one.Name
             );
         }

@@ -67,4 +67,5 @@ internal static class StoreEvents
     public static readonly EventId StoreEnded = new(3072, nameof(StoreEnded));
     public static readonly EventId RestartPostponed = new(3073, nameof(RestartPostponed));
     public static readonly EventId StateUnloaded = new(3085, nameof(StateUnloaded));
+    public static readonly EventId ObserverCopyKept = new(3093, nameof(ObserverCopyKept));
 }

@@ -10,7 +10,7 @@ internal interface IStoreOpening
 
     /// <summary>
     /// Whether the store is an observer that has data and no source. It may then have the only copy of some writes, and
-    /// deletes that copy when its host stops (rule H3).
+    /// its disk may not outlast its host (rule H3).
     /// </summary>
     bool MayHoldLastCopy { get; }
 

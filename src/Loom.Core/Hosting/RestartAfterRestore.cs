@@ -64,7 +64,7 @@ internal sealed class RestartAfterRestore(ILoomStore store, IServiceProvider ser
         {
             log.LogCritical(
                 StoreEvents.RestartPostponed,
-                "{Reason}. The store has ended, but Loom does not stop the host, because an observer in it may have the only copy of some writes, which any stop deletes. Save that copy (ILoomMaintenance.OpenBackupAsync), and restart the process",
+                "{Reason}. The store has ended, but Loom does not stop the host, because an observer in it may have the only copy of some writes. Save that copy (ILoomMaintenance.OpenBackupAsync), and restart the process",
                 store.History.Reason
             );
         }

@@ -41,6 +41,7 @@ internal sealed class ClusterFormation : IPeerGate
     private readonly OwnHello self;
     private readonly FormedClusters formed;
     private readonly TokenExchange tokens;
+    private readonly MemberProof proof;
     private readonly Signal changed;
 
     /// <summary>
@@ -102,6 +103,7 @@ internal sealed class ClusterFormation : IPeerGate
         self = new OwnHello(cluster, agreement, addresses, localState, process);
         formed = new FormedClusters(cluster, match, localState.Listens);
         tokens = new TokenExchange(cluster, localState.Seeking);
+        proof = new MemberProof(cluster);
         refusal = localState.NeedsCheck ? "looking for the backups of an earlier cluster" : null;
         agreement.Allow(MayForm);
     }
@@ -534,7 +536,7 @@ internal sealed class ClusterFormation : IPeerGate
     {
         lock (gate)
         {
-            return self.To(to, channel) with { TokenHash = tokens.HashFor(to) };
+            return self.To(to, channel) with { TokenHash = tokens.HashFor(to), Callers = proof.Callers };
         }
     }
 
@@ -548,6 +550,8 @@ internal sealed class ClusterFormation : IPeerGate
 
     public HelloResponse Validate(PeerHello hello, out bool news)
     {
+        // This may read the member's status, which takes other locks.
+        LoginNeed need = localState.Logins?.Need ?? LoginNeed.None;
         lock (gate)
         {
             if (hello.Channel == ChannelKind.Inquiry)
@@ -564,6 +568,12 @@ internal sealed class ClusterFormation : IPeerGate
             // A member with an older version could not decode the current configuration, so it is answered like a
             // stranger.
             bool belongs = match.Mismatch(hello) is null && validator.OfVersion(hello) is null;
+            proof.Hear(hello);
+            if (belongs && proof.Refuse(hello, need) is { } unproven)
+            {
+                news = false;
+                return unproven;
+            }
             (HelloVerdict verdict, string reason) = validator.Validate(hello, out news);
             if (verdict == HelloVerdict.TooOld)
             {
@@ -610,6 +620,11 @@ internal sealed class ClusterFormation : IPeerGate
                 tokens.Hear(peer, response.Reason);
                 changed.Set();
                 return response with { Verdict = HelloVerdict.Forming, Reason = "" };
+            }
+            if (response is { Verdict: HelloVerdict.Unavailable, Self.From.IsNone: true })
+            {
+                // The peer has not said who it is, so there is nothing to conclude.
+                return response;
             }
             NoteClusterOf(response.Self, isResponse: true);
             if (match.IsOfFormed(response.Self))

@@ -40,6 +40,9 @@ internal sealed record LocalMemberState(Member Self, IReadOnlyList<string> Clien
     /// </summary>
     public IReadOnlyList<InitialMember> Listed { get; init; } = [];
 
+    /// <inheritdoc cref="RaftNodeOptions.Logins"/>
+    public IPeerLogins? Logins { get; init; }
+
     /// <summary>The values that this member's options offer for the settings of a new cluster.</summary>
     public FirstSettings FirstSettings { get; init; } = FirstSettings.None;
 

@@ -126,6 +126,7 @@ internal sealed class MemberPeers
             Problem = Formation.Problem,
             HeardClusterId = Formation.HeardClusterId,
             Snapshot = snapshot,
+            OpenPeerUrls = Transport.OpenUrls,
         };
 
     private PeerStatus PeerOf(MemberId id, RaftNodeStatus status)
@@ -168,6 +169,7 @@ internal sealed class MemberPeers
             NeedsCheck = options.FormationCheck is not null && directory is { Restored: null, Proposal: null },
             Listed = context.Options.InitialCluster,
             Proposal = directory.Proposal,
+            Logins = options.Logins,
         };
         if (log is null)
         {

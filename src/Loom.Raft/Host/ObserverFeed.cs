@@ -48,6 +48,8 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
 
     public bool IsBusy => host.IsBusy;
 
+    public IPeerLogins? Logins => context.Options.Logins;
+
     /// <summary>Passes newly applied entries on to the observers. The applier's thread calls it.</summary>
     public void Applied(IReadOnlyList<Entry> entries, UInt128 hash)
     {
@@ -68,7 +70,7 @@ internal sealed class ObserverFeed : IObserverGate, IFeedMember
             return new(HelloVerdict.Unavailable, "its cluster has not formed yet", untold);
         }
 
-        if (RefusalOf(theirs, certificate) is var (verdict, reason))
+        if ((RefusalOf(theirs, certificate) ?? ObserverLogin.Refusal(theirs, Logins)) is var (verdict, reason))
         {
             return new(verdict, reason, untold);
         }

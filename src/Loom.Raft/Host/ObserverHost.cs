@@ -126,6 +126,11 @@ internal sealed class ObserverHost : RaftHost
         else if (FormedAt != 0)
         {
             ReplicaClosing.Abandon(Context, Context.Inbox.TakeAll([]));
+            if (Context.Options.KeepsState())
+            {
+                _ = Context.TryClose("last checkpoint", () => applier.CheckpointAtClose(Remaining()));
+            }
+
             _ = Context.TryClose("collected state", () => core.Fed.Installing?.Dispose());
             _ = Context.TryClose("state machine", machine.Close);
         }

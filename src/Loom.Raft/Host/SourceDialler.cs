@@ -33,10 +33,14 @@ internal sealed class SourceDialler(
     /// seconds to fail.
     /// </summary>
     private volatile string? silentDatacenter;
+    private volatile string? loginProblem;
     private ulong clusterId;
 
     /// <summary>The id of the cluster that the observer follows, or 0 if it has had no source yet.</summary>
     public ulong ClusterId => Volatile.Read(ref clusterId);
+
+    /// <summary>Why a member has rejected the observer's login since the last <see cref="Dial"/> began, or null.</summary>
+    public string? LoginProblem => loginProblem;
 
     /// <summary>The newest configuration that a member has sent, or that the observer has applied.</summary>
     public Configuration? Members
@@ -68,6 +72,7 @@ internal sealed class SourceDialler(
     /// <returns>The connection, or null if no source was found.</returns>
     public SourceConnection? Dial(MemberId last, MemberId failed, List<string> problems, List<ulong> successors)
     {
+        loginProblem = null;
         if (Members is null)
         {
             _ = First(options.Seeds, problems, (address, at) => Greet(address, at, static (connection, _) =>
@@ -230,6 +235,7 @@ internal sealed class SourceDialler(
             TokenHash = InitialConfiguration.TokenHash(options.ClusterToken),
             ClusterId = ClusterId,
             From = self,
+            Login = options.Login,
 
             // Observers need no name, but the doctor must be able to say which one it means.
             Name = options.Name == RaftOptionTable.Name.Default ? Environment.MachineName : options.Name,
@@ -242,6 +248,11 @@ internal sealed class SourceDialler(
         if (theirs.Current is not null && (ClusterId == 0 || theirs.ClusterId == ClusterId))
         {
             Members = theirs.Current;
+        }
+
+        if (response.Verdict == HelloVerdict.Unauthenticated)
+        {
+            loginProblem = response.Reason;
         }
 
         if (response.Verdict != HelloVerdict.Accepted || theirs.Current is null || theirs.From.IsNone)

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Loom.Platform;
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Model;
 using Loom.Raft.Observers;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
@@ -53,7 +54,7 @@ internal sealed class SourceFollower
         this.board = board;
         this.fed = fed;
         this.found = found;
-        receiver = new FeedReceiver(machine, Post);
+        receiver = new FeedReceiver(machine, Post) { OnCopying = context.Options.OnCopying };
         Dialler = new(
             board.Status.MemberId,
             context.Options,
@@ -145,6 +146,17 @@ internal sealed class SourceFollower
                 return;
             }
 
+            // This copy does not know that authentication is enabled, so it would serve callers without a login.
+            if (
+                connection is null
+                && Dialler.LoginProblem is { } rejection
+                && context.Options.Logins?.Need == LoginNeed.None
+            )
+            {
+                EndWithoutLogin(rejection);
+                return;
+            }
+
             if (connection is not null)
             {
                 problems = [Follow(connection)];
@@ -189,6 +201,15 @@ internal sealed class SourceFollower
         context.Runner.Bring(
             new HostFailed(new RaftException(RaftErrorCode.NewHistory, $"{reason}. Start this process again."))
         );
+    }
+
+    /// <summary>Ends an observer that was connected before authentication was enabled, and cannot log in (rule N9).</summary>
+    private void EndWithoutLogin(string rejection)
+    {
+        problem = rejection;
+        string reason = $"The cluster rejects this observer: {rejection}. Then start it again.";
+        context.Options.OnLockedOut?.Invoke(reason);
+        context.Runner.Bring(new HostFailed(new RaftException(RaftErrorCode.Failed, reason)));
     }
 
     /// <summary>

@@ -190,6 +190,28 @@ public sealed class RaftNodeOptions
     internal Action<string>? OnReplaced { get; set; }
 
     /// <summary>
+    /// The users that the peer port respects if it checks no certificates (rule N9). By default there are none.
+    /// </summary>
+    internal IPeerLogins? Logins { get; set; }
+
+    /// <summary>
+    /// A callback that an observer runs just before it fails, because authentication was enabled and it cannot log in.
+    /// It gets the reason.
+    /// </summary>
+    internal Action<string>? OnLockedOut { get; set; }
+
+    /// <summary>
+    /// A callback that an observer runs before it receives a snapshot. It gets the history that the snapshot contains.
+    /// </summary>
+    internal Action<Lineage>? OnCopying { get; set; }
+
+    /// <summary>Returns whether a closing observer keeps its state, and so needs a last checkpoint (rule H3).</summary>
+    internal Func<bool> KeepsState { get; set; } = static () => false;
+
+    /// <summary>The login that an observer shows to its sources. By default it has none.</summary>
+    internal PeerLogin? Login { get; set; }
+
+    /// <summary>
     /// On an observer, returns the index of the last applied entry whose loss would matter to the application (rule H3).
     /// By default each entry matters.
     /// </summary>

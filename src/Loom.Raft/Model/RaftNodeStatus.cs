@@ -164,6 +164,9 @@ public sealed record RaftNodeStatus
     /// </summary>
     internal ulong HeardClusterId { get; init; }
 
+    /// <summary>The URLs on which this member's peer port listens for other machines, and asks for no certificate.</summary>
+    internal IReadOnlyList<string> OpenPeerUrls { get; init; } = [];
+
     /// <summary>
     /// True while the leader, or an observer's source, is gone and is being replaced. Callers should wait, and see no
     /// error.

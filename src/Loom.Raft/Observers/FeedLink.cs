@@ -25,6 +25,7 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     private FeedSnapshot? snapshot;
     private Stage stage;
     private bool isHeartbeatDue;
+    private object? checkedUsers;
 
     private enum Stage
     {
@@ -78,6 +79,7 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
             }
 
             heardAt = now;
+            RequireLogin();
             if (stage == Stage.Fed)
             {
                 requests.Take(kind, body.Span);
@@ -202,7 +204,7 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
 
         if (!own.Contains(request.LastWrite))
         {
-            // The observer deletes its copy when it stops, so it must not be told to end (rule H3).
+            // An observer that ends deletes its copy, so this one must not be told to end (rule H3).
             source.Visits.IsNewer(observer.From, observer.Name, request.LastWrite.Index);
             Refuse(
                 $"its cluster {own.Cluster:x} lacks writes that the observer has, because it was restored or its members went back to older copies of their disks. {ObserverVisits.Advice}"
@@ -222,11 +224,29 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
         stage = Stage.Refused;
     }
 
+    /// <summary>
+    /// Throws if a change of the users has ended the observer's access (rule N9). It is called after the data to send is
+    /// taken, so that nothing that was written after such a change goes out.
+    /// </summary>
+    private void RequireLogin()
+    {
+        if (source.Member.Logins is { Users: var users } logins && !ReferenceEquals(users, checkedUsers))
+        {
+            if (!ObserverLogin.MayStay(observer, logins))
+            {
+                throw new IOException("it must log in");
+            }
+
+            checkedUsers = users;
+        }
+    }
+
     private void SendEntries()
     {
         if (IsBehind || isHeartbeatDue)
         {
             (cursor, IReadOnlyList<ReadOnlyMemory<byte>> parts) = source.BatchAfter(cursor);
+            RequireLogin();
             connection.Send(FrameKind.Feed, parts);
             isHeartbeatDue = false;
         }
@@ -234,6 +254,7 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
 
     private void SendSnapshot(long now)
     {
+        RequireLogin();
         bool isComplete = snapshot?.Advance(now) == true;
         if (cursor == NoCursor && snapshot?.Index is { } index)
         {

@@ -1,6 +1,5 @@
 using Loom.Raft.Model;
 using Loom.Raft.Replica;
-using Loom.Raft.Sessions;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
 
@@ -35,6 +34,9 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     /// The terms and restores that have produced what this observer has received. Any thread may read it.
     /// </summary>
     public Lineage Lineage => lineage;
+
+    /// <inheritdoc cref="RaftNodeOptions.OnCopying"/>
+    public Action<Lineage>? OnCopying { get; init; }
 
     /// <summary>
     /// The index of the last entry that the loop was given, in a batch or a snapshot, or 0 if there is none.
@@ -172,6 +174,7 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
                 throw new WireException($"a snapshot of entry {manifest.At.Index} of cluster {manifest.ClusterId:x}");
             }
 
+            OnCopying?.Invoke(AppliedSection.LineageOf(manifest.At, manifest.ClusterId));
             IStateInstallation installation = machine.BeginInstall(manifest.At, manifest.Header, offer.Memory);
             inbound = new(source, manifest, installation, offer.EstimatedBytes);
         });
@@ -186,8 +189,7 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     private void Complete(InboundSnapshot whole)
     {
         whole.Complete();
-        _ = AppliedSection.Decode(whole.Manifest.At.Section.Span, new SessionTable(), out Lineage kept);
-        lineage = kept with { Cluster = whole.Manifest.ClusterId, Index = whole.Manifest.At.Index };
+        lineage = AppliedSection.LineageOf(whole.Manifest.At, whole.Manifest.ClusterId);
         Received = whole.Manifest.At.Index;
         awaitsSwitch = true;
         post(new SnapshotCollected(whole.Manifest, whole.HandOver()));

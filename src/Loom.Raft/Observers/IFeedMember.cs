@@ -21,6 +21,9 @@ internal interface IFeedMember
     /// <summary>True if replication has work now, so that snapshots should slow down.</summary>
     bool IsBusy { get; }
 
+    /// <inheritdoc cref="RaftNodeOptions.Logins"/>
+    IPeerLogins? Logins => null;
+
     /// <summary>Returns why this caller may not observe under the current configuration, or null if it may.</summary>
     string? RefusalOf(PeerHello observer, PolledConnection connection);
 

@@ -13,7 +13,7 @@ internal sealed class ObserverVisits(Func<long> now, ILogger log)
 {
     /// <summary>What an operator does with an observer that has entries which its cluster has lost.</summary>
     public const string Advice =
-        "The observer may have their only copy, and deletes it when it stops. Save it with loom backup save FILE --endpoints OBSERVER (ILoomMaintenance.OpenBackupAsync) if you need those writes, and then restart the observer";
+        "The observer may have their only copy. If you need those writes, save it with loom backup save FILE --endpoints OBSERVER (ILoomMaintenance.OpenBackupAsync). Then restart the observer, which leaves its folder behind";
 
     // How long a visit is remembered, in nanoseconds. A refused observer dials again within a second, unless other
     // addresses delay it.

@@ -75,6 +75,14 @@ internal static class AppliedSection
         return (BinaryPrimitives.ReadUInt128LittleEndian(bytes[1..]), clusterTime);
     }
 
+    /// <summary>Returns the history that a checkpoint or a snapshot of this cluster contains.</summary>
+    /// <exception cref="RaftException">As for <see cref="Decode"/>.</exception>
+    public static Lineage LineageOf(StatePosition at, ulong cluster)
+    {
+        _ = Decode(at.Section.Span, new SessionTable(), out Lineage lineage);
+        return lineage with { Cluster = cluster, Index = at.Index };
+    }
+
     private static RaftException Damaged(string what) =>
         RaftException.Corruption(
             $"the sessions beside the state cannot be read: {what}. Let this member take its state from another one: move its data directory away and start it again"

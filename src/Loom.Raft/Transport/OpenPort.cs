@@ -4,7 +4,7 @@ using Loom.Platform.Tls;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Recognizes a peer port that accepts any caller. Users and roles apply only to clients, so such a caller
+/// Recognizes a peer port that accepts any caller. Until authentication is enabled, such a caller
 /// could read and change all keys. Such a port is refused, or gets a warning if the network is trusted.
 /// </summary>
 internal static class OpenPort
@@ -31,7 +31,7 @@ internal static class OpenPort
             return null;
         }
         string how = tls is null ? "Use https:// peer URLs and set" : "Set";
-        return $"Any program that reaches {address} can pose as a member: it can read and change all keys, whatever users and roles say. "
+        return $"Any program that reaches {address} can pose as a member, and read and change all keys, unless authentication is enabled. Even then, it can if it reads the members' traffic, or takes over a member's address. "
             + $"{how} --peer-cert-file, --peer-key-file and --peer-trusted-ca-file (LoomOptions.PeerTls), or let a firewall admit only the members.";
     }
 }

@@ -137,6 +137,21 @@ internal sealed record PeerHello
     /// </summary>
     public IReadOnlyList<EarlierCluster> Replaced { get; init; } = [];
 
+    /// <summary>The login of an observer, or null if it has none.</summary>
+    public PeerLogin? Login { get; init; }
+
+    /// <summary>
+    /// The incarnations of the members that have dialled the sender, if the cluster has not recorded the sender's
+    /// directory yet. They prove that the sender listens at a member's address (rule N9).
+    /// </summary>
+    public IReadOnlyList<ulong> Callers { get; init; } = [];
+
+    /// <summary>True if the sender has shown a certificate that was checked. This value is not sent on the wire.</summary>
+    public bool IsCertified { get; init; }
+
+    /// <summary>The IP address from which the sender has connected. This value is not sent on the wire.</summary>
+    public string RemoteAddress { get; init; } = "";
+
     /// <summary>
     /// Returns an empty handshake message, for the response to a caller that does not belong to the cluster. With the
     /// token's hash, the ids and the incarnations of a real hello, that caller could pose as a member.
@@ -162,7 +177,8 @@ internal sealed record PeerHello
         writer.UInt64(ConfigurationHash);
         writer.UInt64(PinnedForYou);
         writer.Blob(ConfigurationCodec.Encode(new Configuration(PlacementGoal.Majority, AsListed(Initial), [])));
-        writer.Texts(Build is null ? Settings : [.. Settings, Build.ToItem()]);
+        string[] items = [.. Settings, .. HelloItems.Of(this)];
+        writer.Texts(Build is null ? items : [.. items, Build.ToItem()]);
         writer.UInt64(Origin);
         writer.Byte((byte)(Seeking ? 1 : 0));
         writer.UInt64(Starts);
@@ -226,6 +242,7 @@ internal sealed record PeerHello
                 "replaced clusters"
             ),
         };
+        hello = HelloItems.Extract(hello);
         return hello.Settings is [.., string last] && PeerBuild.Parse(last) is { } build
             ? hello with
             {
@@ -341,6 +358,9 @@ internal enum HelloVerdict : byte
     /// log it.
     /// </summary>
     Token = 13,
+
+    /// <summary>Authentication is enabled, and the caller has not proven who it is (rule N9).</summary>
+    Unauthenticated = 14,
 }
 
 /// <summary>
@@ -357,7 +377,7 @@ internal sealed record HelloResponse(HelloVerdict Verdict, string Reason, PeerHe
     /// </summary>
     public bool IsGuess { get; init; }
 
-    /// <summary>True if this member has already logged the reason. This value is not sent on the wire.</summary>
+    /// <summary>True if this member has already logged the reason, or need not. This value is not sent on the wire.</summary>
     public bool IsTold { get; init; }
 }
 

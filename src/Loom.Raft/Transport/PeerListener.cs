@@ -56,9 +56,13 @@ internal sealed class PeerListener : IDisposable
                 throw OpenPort.Refusal(address);
             }
             context.Log.LogWarning(RaftEvents.ListenWarning, "{Warning}", warning);
+            OpenUrl = address.ToString();
         }
         thread = context.NewThread("loom accept", Accept);
     }
+
+    /// <summary>The URL of this port if other machines can reach it without a certificate, and otherwise null.</summary>
+    public string? OpenUrl { get; }
 
     public void Start() => thread.Start();
 
@@ -212,7 +216,11 @@ internal sealed class PeerListener : IDisposable
         long deadline
     )
     {
-        PeerHello hello = ChannelHandshake.Receive(wire, deadline, context.Now);
+        PeerHello hello = ChannelHandshake.Receive(wire, deadline, context.Now) with
+        {
+            IsCertified = wire.Certificate is not null,
+            RemoteAddress = $"{node.Value.From}",
+        };
         if (hello.Channel is ChannelKind.Observer or ChannelKind.ObserverRpc)
         {
             return GreetObserver(wire, hello) && pending.Remove(node) ? (null, hello) : null;
@@ -255,7 +263,10 @@ internal sealed class PeerListener : IDisposable
         }
         if (response.Verdict != HelloVerdict.Accepted)
         {
-            Complain($"{hello.Name} ({hello.From}): {response.Reason}");
+            if (!response.IsTold)
+            {
+                Complain($"{hello.Name} ({hello.From}): {response.Reason}");
+            }
             return null;
         }
         // A bulk channel gets a longer limit. The receiver of a snapshot may stop reading for a while because its disk

@@ -54,10 +54,14 @@ internal sealed class PeerTransport : IDisposable
             Dispose();
             throw;
         }
+        OpenUrls = [.. listeners.Select(listener => listener.OpenUrl).OfType<string>()];
     }
 
     /// <summary>The id, name, datacenter and addresses of each peer that the transport currently connects to.</summary>
     public IEnumerable<PeerTarget> Targets => peers.Select(peer => peer.Target);
+
+    /// <summary>The URLs on which this member listens, and which other machines can reach without a certificate.</summary>
+    public IReadOnlyList<string> OpenUrls { get; }
 
     /// <summary>Dials the member from which this one fetches a snapshot.</summary>
     public BulkDialler Bulk { get; }

@@ -55,29 +55,27 @@ internal sealed class PasswordHashes(int cost)
         ReadOnlyMemory<byte> hash,
         string origin,
         CancellationToken cancellationToken
-    ) =>
-        RunAsync(
-            () =>
-            {
-                // A longer password cannot be right, because none that long was ever hashed. An empty one is never
-                // right, even if it was imported from etcd.
-                bool isKnown = !hash.IsEmpty && Encoding.UTF8.GetByteCount(password) is > 0 and <= MaxPasswordBytes;
-                try
-                {
-                    return BCrypt.Net.BCrypt.Verify(
-                            AsSent(password),
-                            isKnown ? Encoding.ASCII.GetString(hash.Span) : decoy.Value
-                        ) && isKnown;
-                }
-                catch (BCrypt.Net.SaltParseException)
-                {
-                    // The hash is not in bcrypt's format, so no password matches it.
-                    return false;
-                }
-            },
-            origin,
-            cancellationToken
-        );
+    ) => RunAsync(() => Verify(password, hash), origin, cancellationToken);
+
+    /// <summary>Does the work of <see cref="VerifyAsync"/> on the caller's thread, without waiting for a turn.</summary>
+    public bool Verify(string password, ReadOnlyMemory<byte> hash)
+    {
+        // A longer password cannot be right, because none that long was ever hashed. An empty one is never right, even
+        // if it was imported from etcd.
+        bool isKnown = !hash.IsEmpty && Encoding.UTF8.GetByteCount(password) is > 0 and <= MaxPasswordBytes;
+        try
+        {
+            return BCrypt.Net.BCrypt.Verify(
+                    AsSent(password),
+                    isKnown ? Encoding.ASCII.GetString(hash.Span) : decoy.Value
+                ) && isKnown;
+        }
+        catch (BCrypt.Net.SaltParseException)
+        {
+            // The hash is not in bcrypt's format, so no password matches it.
+            return false;
+        }
+    }
 
     /// <summary>
     /// Returns a password as it would arrive from a client, where U+FFFD has replaced each half of a surrogate pair. So

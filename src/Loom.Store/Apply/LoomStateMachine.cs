@@ -43,6 +43,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     private AppliedState applied;
     private Func<bool>? hasState;
     private Catalog signalled = Catalog.Empty;
+    private volatile string? lockedOut;
     private int installing;
     private int closed;
 
@@ -83,6 +84,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         {
             { IsCondemned: true } => throw NodeErrors.Condemned(),
             _ when History.HasEnded => throw History.Refusal(),
+            _ when lockedOut is { } reason => throw LockedOut(reason),
             StateGeneration state => IsAwaitedIn(state)
                 ? throw Refusals.ToException(LoomErrorCode.NotInitialized)
                 : state,
@@ -196,6 +198,18 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         Watches.EndAll(History.WatchEnd);
         Waiters.Release(long.MaxValue);
     }
+
+    /// <summary>
+    /// Refuses all reads of an observer that could not log in. Its state does not know that authentication is enabled, so
+    /// it would serve any caller (rule N9).
+    /// </summary>
+    public void LockOut(string reason)
+    {
+        lockedOut = reason;
+        Watches.EndAll(() => LockedOut(reason));
+    }
+
+    private static LoomException LockedOut(string reason) => new(LoomErrorCode.MemberFailed, reason);
 
     /// <summary>Blocks until the applier has published the batch that it is applying, if there is one.</summary>
     public void AwaitBatch() => writer.Enter().Dispose();

@@ -102,7 +102,7 @@ internal sealed class MemberInspector : IDisposable
         root.CatalogOwner = shares.LargestOwner;
         root.CatalogShare = shares.UsedShareOf(root.CatalogOwner);
         root.UsersEnabled = replica.Machine.IsAwaited ? null : replica.Machine.Current.Auth.State.IsEnabled;
-        root.OpenPeerUrls = OwnSettings.OpenPeerUrls(replica.Options, status);
+        root.OpenPeerUrls = status.Raft.OpenPeerUrls;
         root.IsImporting = status.Warnings.Contains(NodeErrors.ImportRuns);
         root.Archive = replica.Archive;
         root.GaveBackup = replica.Events?.HasGivenBackupSince(DateTimeOffset.UtcNow.AddDays(-7)) == true;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
 using System.Text.Json;
 using Loom.Raft;
 using Loom.Store.Model;
+using Loom.Store.Options;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace Loom;
@@ -90,6 +93,51 @@ public sealed class LoomOptions
     public IReadOnlyList<string> Seeds { get; set; } = [];
 
     /// <summary>
+    /// For .NET's configuration binder only, which would skip an <see cref="InitialCluster"/> that is written as text. It
+    /// always returns null.
+    /// </summary>
+    [ConfigurationKeyName(nameof(InitialCluster))]
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IConfigurationSection? InitialClusterSection
+    {
+        get => null;
+        set
+        {
+            if (TextOf(value) is { Length: > 0 } text)
+            {
+                InitialCluster = InitialClusterText.Parse(value!.Path, text);
+            }
+        }
+    }
+
+    /// <summary>
+    /// For .NET's configuration binder only, which would skip <see cref="Seeds"/> that are written as one text. It always
+    /// returns null.
+    /// </summary>
+    [ConfigurationKeyName(nameof(Seeds))]
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IConfigurationSection? SeedsSection
+    {
+        get => null;
+        set
+        {
+            if (TextOf(value) is { Length: > 0 } text)
+            {
+                Seeds = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+            }
+        }
+    }
+
+    /// <summary>
+    /// The user as whom an observer logs in. While authentication is enabled, an observer needs a user with the role
+    /// root, or a certificate that the members check (<see cref="PeerTls"/>). Default "": no login.
+    /// </summary>
+    public string User { get; set; } = "";
+
+    /// <summary>The password of <see cref="User"/>. It is encrypted only if the seeds use https. Default "".</summary>
+    public string Password { get; set; } = "";
+
+    /// <summary>
     /// A text that all members of one cluster share. Members with different tokens refuse each other, so that two
     /// clusters cannot mix by accident. Default "loom-cluster".
     /// </summary>
@@ -113,8 +161,8 @@ public sealed class LoomOptions
     /// a firewall. Without it, a port beyond loopback must be protected: the peer port by the certificates of
     /// <see cref="PeerTls"/>, and the client endpoint by TLS and a check of its callers. Default false.
     /// </summary>
-    /// <remarks>Any program that reaches an unprotected peer port can read and change all keys, whatever users and
-    /// roles say.</remarks>
+    /// <remarks>Until authentication is enabled, any program that reaches an unprotected peer port can read and change
+    /// all keys.</remarks>
     public bool TrustedNetwork { get; set; }
 
     /// <summary>
@@ -447,6 +495,12 @@ public sealed class LoomOptions
     /// </summary>
     internal IAsyncDisposable? TestReplica { get; set; }
 
+    /// <summary>Returns a section's text, or the texts of its array joined by commas. An array of objects has none.</summary>
+    private static string TextOf(IConfigurationSection? section) =>
+        section is null ? ""
+        : section.Value is { Length: > 0 } text ? text
+        : string.Join(',', section.GetChildren().Select(child => child.Value).OfType<string>());
+
     internal LoomOptions Copy() => (LoomOptions)MemberwiseClone();
 
     internal RaftNodeOptions ToRaft() =>
@@ -459,6 +513,7 @@ public sealed class LoomOptions
             JoinOnly = JoinOnly,
             FormsWithStandbys = FormsWithStandbys,
             Seeds = Seeds,
+            Login = User.Length > 0 ? new Raft.Model.PeerLogin(User, Password) : null,
             ClusterToken = ClusterToken,
             ListenPeerUrls = ListenPeerUrls,
             PeerTls = PeerTls,
@@ -502,6 +557,15 @@ public sealed class LoomOptions
                     Seeds.Count > 0 && row.Has(OptionTraits.KeepsFiles) && row.Report(this) != row.Report(new())
                 )
                 .Select(row => $"An observer keeps no file when it stops: set {row.Entry.Name} on members only."),
+            .. Seeds.Count == 0 && (User.Length > 0 || Password.Length > 0)
+                ?
+                [
+                    "Only an observer logs in, and these options do not enable authentication: remove User and Password.",
+                ]
+                : (string[])[],
+            .. Seeds.Count > 0 && (User.Length > 0) != (Password.Length > 0)
+                ? ["An observer's login needs both User and Password: set the other one too."]
+                : (string[])[],
             .. Seeds.Count > 0 && RestoreFrom.Length > 0
                 ? ["An observer copies its data from a member: set RestoreFrom on members only."]
                 : (string[])[],

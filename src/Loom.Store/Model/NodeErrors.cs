@@ -70,7 +70,7 @@ internal static class NodeErrors
     }
 
     public const string ObserverMayHoldMost =
-        "If all members are lost, do not restart the observers: they may hold the newest copy. Save it with loom backup save FILE --endpoints OBSERVER (ILoomMaintenance.OpenBackupAsync), and restore that.";
+        "If all members are lost, the observers may hold the newest copy. Save it with loom backup save FILE --endpoints OBSERVER (ILoomMaintenance.OpenBackupAsync), and restore that.";
 
     /// <summary>Returns the NoQuorum error of an observer that has no member to get its data from.</summary>
     /// <param name="problem">What the observer has found at the addresses of the members.</param>

@@ -73,6 +73,23 @@ internal static class StoreOptionTable
             (o, v) => o.SingleMember = v
         ),
         Row(Seeds, o => o.Seeds, (o, v) => o.Seeds = v, "seeds", OwnParser),
+        Row(
+            new TextOption(
+                nameof(LoomOptions.User),
+                "",
+                "user with the role root as whom an observer logs in, if it has no certificate"
+            ),
+            o => o.User,
+            (o, v) => o.User = v,
+            "observer-user"
+        ),
+        Row(
+            new TextOption(nameof(LoomOptions.Password), "", "password of the observer's user"),
+            o => o.Password,
+            (o, v) => o.Password = v,
+            "observer-password",
+            Secret
+        ),
         Row(ClusterToken, o => o.ClusterToken, (o, v) => o.ClusterToken = v, "initial-cluster-token", Secret),
         Row(
             ListenPeerUrls,

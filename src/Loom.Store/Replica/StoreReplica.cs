@@ -176,9 +176,10 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     public EventKeeper? Events { get; init; }
 
     /// <summary>
-    /// The temporary folder of an observer, which is deleted after the node has closed. It is null on a member.
+    /// The folder of an observer, which is deleted after the node has closed unless it may be the last copy. It is null
+    /// on a member.
     /// </summary>
-    public IDisposable? Scratch { get; init; }
+    public ObserverCopy? Scratch { get; init; }
 
     /// <summary>Batches the lease renewals of all callers on their way to the log.</summary>
     public LeaseRenewals Renewals { get; private set; }
@@ -274,6 +275,11 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         // This comes first, while the background tasks still run: this member may lead meanwhile, and leases must still
         // expire.
         await LeaveAsync().ConfigureAwait(false);
+        if (Scratch is not null)
+        {
+            await Scratch.PrepareCloseAsync().ConfigureAwait(false);
+        }
+
         bounded.Dispose();
         load?.Dispose();
         WriteHistory?.Dispose();

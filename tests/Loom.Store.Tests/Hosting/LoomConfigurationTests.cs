@@ -33,6 +33,26 @@ internal sealed class LoomConfigurationTests
         Assert.That(LoomConfiguration.KeyNames, Is.EquivalentTo(options));
     }
 
+    [TestCase("InitialCluster=a@east=http://a:1,b@west=http://b:1")]
+    [TestCase("InitialCluster:0=a@east=http://a:1", "InitialCluster:1=b@west=http://b:1")]
+    [TestCase("Seeds=http://a:1, http://b:1")]
+    [TestCase("Seeds:0=http://a:1", "Seeds:1=http://b:1")]
+    public void The_binder_of_dotnet_keeps_the_servers(params string[] settings)
+    {
+        IConfiguration configuration = new ConfigurationBuilder()
+            .AddInMemoryCollection(
+                settings.Select(one => one.Split('=', 2)).ToDictionary(one => $"Loom:{one[0]}", string? (one) => one[1])
+            )
+            .Build();
+
+        LoomOptions options = configuration.GetSection("Loom").Get<LoomOptions>()!;
+
+        Assert.That(
+            options.InitialCluster.SelectMany(member => member.PeerUrls).Concat(options.Seeds),
+            Is.EqualTo(["http://a:1", "http://b:1"])
+        );
+    }
+
     /// <summary>The sample of docs/embed/three-servers.md.</summary>
     [Test]
     public void The_documented_section_binds()
@@ -162,7 +182,7 @@ internal sealed class LoomConfigurationTests
     private static IEnumerable<string> Names(Type options) =>
         options
             .GetProperties(BindingFlags.Public | BindingFlags.Instance)
-            .Where(property => property.CanWrite)
+            .Where(property => property.CanWrite && property.PropertyType != typeof(IConfigurationSection))
             .Select(property => property.Name);
 
     private static LoomOptions Bind(string json, out string faults)

@@ -61,7 +61,10 @@ internal sealed class LoomOptionsTests
     public void A_member_reports_every_option_by_its_name_but_not_the_token()
     {
         SortedDictionary<string, string> report = OwnSettings.Of(new LoomOptions { BackupKeepDays = 3 });
-        Assert.That(report.Keys, Is.EquivalentTo(Options.Select(entry => entry.Name).Except(["ClusterToken"])));
+        Assert.That(
+            report.Keys,
+            Is.EquivalentTo(Options.Select(entry => entry.Name).Except(["ClusterToken", "Password"]))
+        );
         Assert.That(
             (report["BackupKeepDays"], report["AutopilotFailoverDelay"], report["PeerTls"]),
             Is.EqualTo(("3", "30 s", "off"))

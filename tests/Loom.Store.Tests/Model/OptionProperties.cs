@@ -30,6 +30,7 @@ internal static class OptionProperties
                 .GetProperties()
                 .Where(property =>
                     property.CanWrite
+                    && !property.IsDefined(typeof(System.ComponentModel.EditorBrowsableAttribute))
                     && property.PropertyType != typeof(ILoggerFactory)
                     && property.PropertyType != typeof(System.Text.Json.JsonSerializerOptions)
                 ),

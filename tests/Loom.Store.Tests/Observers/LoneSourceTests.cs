@@ -1,3 +1,4 @@
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Observers.ObserverCalls;
@@ -84,6 +85,39 @@ internal sealed class LoneSourceTests : IDisposable
             Assert.That(waiting.Current.Events[0].KeyValue.ModRevision, Is.EqualTo(first));
             Assert.That(readLater.Current.Events[0].KeyValue.ModRevision, Is.EqualTo(first));
         }
+    }
+
+    [Test]
+    public async Task AnObserverKeepsTheLastCopyUntilAClusterHasItsData([Values] bool isDiskLost)
+    {
+        await using (LoomStore observer = await OpenObserverAsync())
+        {
+            await using LoomStore member = await OpenMemberAsync("disk");
+            await RetryAsync(() => observer.PutAsync("key", "only here"));
+        }
+
+        string folder = Directory.GetDirectories(Path.Combine(root, "observer")).Single();
+        await using (LoomStore member = await OpenMemberAsync(isDiskLost ? "empty" : "disk"))
+        {
+            await using LoomStore next = await OpenObserverAsync();
+            await RetryAsync(() => next.PutAsync("other", 1));
+        }
+
+        Assert.That(Directory.Exists(folder), Is.EqualTo(isDiskLost));
+        if (!isDiskLost)
+        {
+            return;
+        }
+
+        // The advice of the log and of docs/operate/observers.md.
+        string backup = Path.Combine(root, "observer.backup");
+        string restored = Path.Combine(root, "restored");
+        CommandRun saved = await CommandRun.OfAsync("backup", "save", backup, "--observer-dir", folder);
+        Assert.That(saved.Code, Is.Zero, saved.Error);
+        CommandRun made = await CommandRun.OfAsync("backup", "restore", backup, "--data-dir", restored);
+        Assert.That(made.Code, Is.Zero, made.Error);
+        await using LoomStore copy = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = restored });
+        Assert.That(await copy.GetAsync<string>("key"), Is.EqualTo("only here"));
     }
 
     private Task<LoomStore> OpenMemberAsync(string directory) =>

@@ -21,26 +21,48 @@ internal static class SaveCommand
             "the file to write, s3://BUCKET/PREFIX/NAME, or - for standard output"
         );
         Option<bool> force = command.Flag("--force", "replace FILE if it exists");
+        Option<string?> folder = command.Option<string?>(
+            "--observer-dir",
+            "save the folder that a stopped observer has left, instead of the state of a running node",
+            "folder"
+        );
         BackupKeyOption key = new(command, "encrypt the backup with the newest key of this file");
         return common.SetAction(command, async (parsed, session) =>
         {
             string path = parsed.GetValue(file)!;
             LoomBackupKeys? keys = await LocalFiles.RunAsync(() => key.Load(parsed, session));
-            await using SnapshotSource source = new(session);
-            if (path == "-" || NativeCalls.IsStandardOutput(path))
+            LoomBackupSaveOptions options = new() { EncryptionKeys = keys, Overwrite = parsed.GetValue(force) };
+            if (parsed.GetValue(folder) is { } stopped)
             {
-                return ExitOf(await LocalFiles.RunAsync(() => PipeAsync(source, keys, session)), session);
+                return await LocalFiles.RunAsync(() =>
+                    StoppedObserver.ReadAsync(stopped, state => SaveAsync(state, path, options, session))
+                );
             }
 
-            (LoomBackupStorage storage, string name) = BackupPlace.OfOne(path);
-            LoomBackupSaveOptions options = new() { EncryptionKeys = keys, Overwrite = parsed.GetValue(force) };
-            LoomBackupReport report = await LocalFiles.RunAsync(() =>
-                LoomBackup.SaveAsync(source, storage, name, options, session.CancellationToken)
-            );
-            session.Progress.Clear();
-            BackupText.Write(session.Data, report);
-            return ExitOf(report, session);
+            await using SnapshotSource source = new(session);
+            return await SaveAsync(source, path, options, session);
         });
+    }
+
+    private static async Task<int> SaveAsync(
+        Stream source,
+        string path,
+        LoomBackupSaveOptions options,
+        CommandSession session
+    )
+    {
+        if (path == "-" || NativeCalls.IsStandardOutput(path))
+        {
+            return ExitOf(await LocalFiles.RunAsync(() => PipeAsync(source, options.EncryptionKeys, session)), session);
+        }
+
+        (LoomBackupStorage storage, string name) = BackupPlace.OfOne(path);
+        LoomBackupReport report = await LocalFiles.RunAsync(() =>
+            LoomBackup.SaveAsync(source, storage, name, options, session.CancellationToken)
+        );
+        session.Progress.Clear();
+        BackupText.Write(session.Data, report);
+        return ExitOf(report, session);
     }
 
     /// <summary>
