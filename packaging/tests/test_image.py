@@ -46,12 +46,16 @@ class Image(Case):
         self.assertRegex(labels["revision"], "^[0-9a-f]{40}$")
         self.assertNotIn("localhost", json.dumps(labels))
 
+    def test_it_demands_a_password_certificates_or_a_flag(self):
+        # StartAdviceTests shows what the node does with this variable.
+        self.assertIn("LOOM_ALLOW_ANONYMOUS=false", self.config["Env"])
+
     def test_the_node_is_its_only_program(self):
         run("cmp", node(), self.root / "app/loom")
         self.assertEqual(run("find", self.root, "-type", "f", "-perm", "/111", "!", "-name", "*.so*", "!", "-path", "*/app/*"), "")
         self.assertEqual(sorted(os.listdir(self.root / "var/lib/dpkg/status.d")), debian_base.PACKAGES)
 
-    def container(self, *arguments):
+    def container(self, *arguments, variables=()):
         """Process 1 of its own namespaces, with a read-only root and the volume. Returns it, and a way to call into it."""
         mounts = """
             ip link set lo up; mount --bind "$0" "$0"; cd "$0"; mkdir -p dev proc; touch dev/urandom
@@ -59,7 +63,7 @@ class Image(Case):
             mount --bind app/loom-data app/loom-data; mount -o remount,bind,ro .; exec "$@"
         """
         user = self.config["User"]
-        inside = ["env", "-i", *self.config["Env"], "/usr/bin/unshare", f"--root={self.root}", f"--wd={self.config['WorkingDir']}"]
+        inside = ["env", "-i", *self.config["Env"], *variables, "/usr/bin/unshare", f"--root={self.root}", f"--wd={self.config['WorkingDir']}"]
         inside += [f"--setuid={user}", f"--setgid={user}"]
         spaces = ["unshare", "--pid", "--mount", "--net", "--kill-child"]
         outer = self.start(*spaces, "sh", "-ec", mounts, self.root, *inside, *self.config["Entrypoint"], *arguments)
@@ -77,11 +81,13 @@ class Image(Case):
     def test_it_serves_and_keeps_its_data_in_the_volume(self):
         # As on a volume that is a file system of its own.
         (self.root / "app/loom-data/lost+found").mkdir(mode=0o700)
-        process, stop, loom = self.container(*self.config["Cmd"])
+        root = ["LOOM_USER=root", "LOOM_PASSWORD=secret"]
+        process, stop, loom = self.container(*self.config["Cmd"], variables=["LOOM_ROOT_PASSWORD=secret", *root])
+        self.assertIn("authentication is enabled", loom("auth", "status"))
         self.assertIn("serves http://0.0.0.0:2379", process.said())
         loom("put", "greeting", "hello")
         stop()
 
-        _, stop, loom = self.container("serve", "--listen-client-urls", "https://localhost:2379", "--auto-tls")
+        _, stop, loom = self.container("serve", "--listen-client-urls", "https://localhost:2379", "--auto-tls", variables=root)
         self.assertIn("hello", loom("get", "greeting", "--endpoints", "https://localhost:2379", "--insecure-skip-tls-verify"))
         stop()

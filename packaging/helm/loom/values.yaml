@@ -51,8 +51,11 @@ tls:
   # A client certificate for the chart's Job and for kubectl exec. With it, every client needs a certificate of serverSecret's CA.
   clientSecret: ""
 
-# Once users are enabled: a Secret with root's password under the key "password". The chart's Job changes members with it.
+# Required: this, tls.clientSecret or allowAnonymous.
+# A Secret with root's password under the key "password". The members enable users with it, and the chart's Job logs in with it.
 rootPasswordSecret: ""
+# With true and neither of those Secrets, each pod that reaches port 2379 can read and change all keys.
+allowAnonymous: false
 
 backups:
   # s3://BUCKET/PREFIX. One member at a time writes the archive there. Empty: no backups.

@@ -17,7 +17,11 @@ internal static class ObserverSettings
             OptionTraits.OfMembership,
             ["form-with-standbys", "initial-advertise-peer-urls"]
         ),
-        ("an observer follows the settings of its cluster", OptionTraits.OfCluster, [AutoCompactionText.Mode]),
+        (
+            "an observer follows the settings of its cluster",
+            OptionTraits.OfCluster,
+            [AutoCompactionText.Mode, AccessSettings.RootPassword, AccessSettings.RootPasswordFile]
+        ),
         ("an observer keeps no file when it stops", OptionTraits.KeepsFiles, []),
     ];
 

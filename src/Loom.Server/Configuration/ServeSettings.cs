@@ -89,6 +89,9 @@ internal sealed record ServeSettings
     /// <summary>Whether this node belongs to <c>loom demo</c>, and runs the demo's jobs.</summary>
     public bool RunsDemoWorker { get; init; }
 
+    /// <summary>The password with which the node enables authentication before it serves, or null.</summary>
+    public string? RootPassword { get; init; }
+
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
     /// <summary>Parses and validates all settings of a node.</summary>
@@ -141,7 +144,7 @@ internal sealed record ServeSettings
                 [.. seeds, .. cluster.SelectMany(m => m.PeerUrls)],
                 store.DataDirectory
             );
-        return new ServeSettings
+        ServeSettings settings = new()
         {
             Store = store,
             ListenClientUrls = listen,
@@ -167,8 +170,19 @@ internal sealed record ServeSettings
             LogsJson = sources.OneOf("log-format", "console", "json") == "json",
             ExitWithInput = sources.IsOn("exit-with-stdin"),
             RunsDemoWorker = sources.IsOn("demo-worker"),
+            RootPassword = serves ? AccessSettings.ReadRootPassword(sources) : null,
             Warnings = sources.Warnings,
         };
+        if (serves)
+        {
+            AccessSettings.RequireProtection(
+                sources,
+                settings,
+                listenPeers.Count > 0 ? listenPeers : self?.PeerUrls ?? []
+            );
+        }
+
+        return settings;
     }
 
     /// <summary>

@@ -89,6 +89,21 @@ internal static class SettingTable
             "simple",
             "kind of the tokens that callers get for their password: simple, or jwt,sign-method=RS256,priv-key=FILE,pub-key=FILE,ttl=5m"
         ),
+        new(
+            AccessSettings.RootPassword,
+            Text,
+            Works,
+            "",
+            "if authentication is off, set root's password and enable it before serving; pass it as a variable, which ps does not show"
+        ),
+        new(AccessSettings.RootPasswordFile, Text, Works, "", "file with that password"),
+        new(
+            AccessSettings.AllowAnonymous,
+            SettingKind.Boolean,
+            Works,
+            "true",
+            "start even if other machines need neither a password nor a certificate; the image sets false"
+        ),
         .. TracingSettings.Flags,
         new("log-level", Text, Works, "info", "debug, info, warn or error"),
         new("log-format", Text, Works, "console", "console, or json for one object in each line"),

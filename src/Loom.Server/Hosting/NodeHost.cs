@@ -209,7 +209,7 @@ internal sealed class NodeHost
             }
         };
         Task showing = restore.ServeAsync(settings);
-        Task<ILoomReplica> opening = Task.Run(() => open(settings, loggers, stop), CancellationToken.None);
+        Task<ILoomReplica> opening = Task.Run(() => OpenAsync(loggers, stop), CancellationToken.None);
         try
         {
             NodeServer server = await NodeServer.StartAsync(opening, settings, tls, ConfigureLogging, restore, stop);
@@ -226,6 +226,36 @@ internal sealed class NodeHost
             restore.Dispose();
             await showing;
         }
+    }
+
+    private async Task<ILoomReplica> OpenAsync(ILoggerFactory loggers, CancellationToken stop)
+    {
+        ILoomReplica store = await open(settings, loggers, stop);
+        if (settings.RootPassword is not { } password)
+        {
+            return store;
+        }
+
+        try
+        {
+            await FirstLogin.EnableAsync(store, password, ReportWaiting, stop);
+            return store;
+        }
+        catch
+        {
+            await store.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Prints what the member waits for, and reports the start to systemd, because the quorum may need members that are
+    /// started only after this start has returned.
+    /// </summary>
+    private void ReportWaiting(string waiting)
+    {
+        systemd.Started(waiting);
+        Print(waiting);
     }
 
     /// <summary>Throws if the node must join an existing cluster, but has neither data nor a peer URL.</summary>
@@ -317,11 +347,7 @@ internal sealed class NodeHost
 
                 if (pace.TryTake())
                 {
-                    // Report the start to systemd now, because the quorum may need members that are started only after
-                    // this start has returned.
-                    string waiting = WaitingFor(store.Status);
-                    systemd.Started(waiting);
-                    Print(waiting);
+                    ReportWaiting(WaitingFor(store.Status));
                 }
 
                 await Task.Delay(50, stop);

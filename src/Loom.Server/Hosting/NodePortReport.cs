@@ -16,7 +16,7 @@ internal static class NodePortReport
     public static PortReport Of(ServeSettings settings) =>
         new()
         {
-            OpenUrls = OpenClientPort.OpenUrls(settings.ListenClientUrls, settings.ClientTls),
+            OpenUrls = AccessSettings.OpenUrls(settings.ListenClientUrls, settings.ClientTls),
             Certificates = CertificateReport.Read("client", settings.ClientTls),
             Settings = new SortedDictionary<string, string>(StringComparer.Ordinal)
             {

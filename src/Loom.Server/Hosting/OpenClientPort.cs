@@ -1,5 +1,3 @@
-using System.Net;
-using Loom.Platform.Tls;
 using Loom.Server.Configuration;
 
 namespace Loom.Server.Hosting;
@@ -41,26 +39,10 @@ internal static class OpenClientPort
     /// <param name="hasUsers">Whether authentication is enabled.</param>
     public static string? Warning(IReadOnlyList<string> urls, TlsOptions? tls, bool hasUsers)
     {
-        string[] open = hasUsers ? [] : OpenUrls(urls, tls);
+        string[] open = hasUsers ? [] : AccessSettings.OpenUrls(urls, tls);
         return open.Length == 0
             ? null
             : $"any program that reaches {string.Join(" or ", open)} can read and change all keys. Add users (loom auth enable), "
                 + "or ask for certificates (https:// with --cert-file, --key-file, --client-cert-auth and --trusted-ca-file), or listen on 127.0.0.1 only";
     }
-
-    /// <summary>Returns the URLs that other machines can use without a client certificate.</summary>
-    public static string[] OpenUrls(IReadOnlyList<string> urls, TlsOptions? tls) =>
-        [
-            .. urls.Where(url =>
-                !IsLocal(new Uri(url))
-                && !(
-                    url.StartsWith("https:", StringComparison.Ordinal)
-                    && tls is not null
-                    && TlsCheck.AsksForCertificate(tls)
-                )
-            ),
-        ];
-
-    private static bool IsLocal(Uri url) =>
-        url.Host == "localhost" || IPAddress.IsLoopback(IPAddress.Parse(url.Host.Trim('[', ']')));
 }

@@ -17,6 +17,7 @@ internal static class Chart
             .. values
                 .Prepend("image.repository=registry.example/loom")
                 .Prepend("zones={a,b,c}")
+                .Prepend("allowAnonymous=true")
                 .Select(value => "--set=" + value),
         ];
 

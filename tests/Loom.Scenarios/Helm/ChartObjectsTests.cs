@@ -61,6 +61,7 @@ public sealed class ChartObjectsTests
 
     [TestCase("zones={a,b}", "three or more zones")]
     [TestCase("image.repository=", "Set image.repository")]
+    [TestCase("allowAnonymous=false", "Set rootPasswordSecret")]
     [TestCase("membersPerZone=0", "membersPerZone")]
     [TestCase("memberPerZone=3", "memberPerZone")]
     [TestCase("zones={a,A,b}", "would share the StatefulSet")]

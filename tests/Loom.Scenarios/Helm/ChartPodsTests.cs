@@ -27,11 +27,17 @@ public sealed class ChartPodsTests
     public async Task A_cluster_with_TLS_and_users_grows_rolls_and_shrinks()
     {
         // A member hashes passwords behind all other work, which takes minutes on a loaded machine.
-        string[] values = [.. WithCertificates(), "settings.bcrypt-cost=4", "rootPasswordSecret=root"];
+        string[] values =
+        [
+            .. WithCertificates(),
+            "settings.bcrypt-cost=4",
+            "allowAnonymous=false",
+            "rootPasswordSecret=root",
+        ];
         pods.Secrets["root"] = new() { ["password"] = "secret" };
-        await ScaleAsync(1, values[..^1]);
+        await ScaleAsync(1, values);
         await pods.ExecAsync(First, ["put", "kept", "yes"]);
-        EnableUsers();
+        await pods.ExecAsync(First, ["auth", "status"], text => text.Contains("enabled", StringComparison.Ordinal));
         await ScaleAsync(2, values);
 
         // As a rolling update does it: the last pod of every zone at once, and then the first.
@@ -240,41 +246,6 @@ public sealed class ChartPodsTests
         pods.Secrets["server"] = Issue(clients, "server", EachPod, $"loom.{PodRunner.Domain}");
         pods.Secrets["client"] = Issue(clients, "root", "root");
         return ["tls.peerSecret=peer", "tls.serverSecret=server", "tls.clientSecret=client"];
-    }
-
-    private void EnableUsers()
-    {
-        string[][] commands =
-        [
-            ["user", "add", "root:secret"],
-            ["user", "grant-role", "root", "root"],
-            ["auth", "enable"],
-        ];
-        foreach (string[] command in commands)
-        {
-            Dictionary<string, string> given = First.Variables;
-            Interop.Run(
-                "nsenter",
-                [
-                    "-t",
-                    $"{First.Id}",
-                    "-n",
-                    "-m",
-                    Interop.Require("etcdctl"),
-                    "--command-timeout=60s",
-                    "--dial-timeout=60s",
-                    "--endpoints",
-                    given["LOOM_ENDPOINTS"],
-                    "--cacert",
-                    given["LOOM_CACERT"],
-                    "--cert",
-                    given["LOOM_CERT"],
-                    "--key",
-                    given["LOOM_KEY"],
-                    .. command,
-                ]
-            );
-        }
     }
 
     private async Task ScaleAsync(int membersPerZone, params string[] values)

@@ -265,7 +265,7 @@ internal sealed class SettingSourcesTests
             new Dictionary<string, string>
             {
                 ["ETCD_VERSION"] = "3.5.9",
-                ["ETCD_ROOT_PASSWORD"] = "x",
+                ["ETCD_ON_K8S"] = "x",
                 ["LOOM_USER"] = "ann",
                 ["LOOM_ENDPOINTS"] = "a:1",
                 ["ETCD_UNSUPPORTED_ARCH"] = "arm64",
@@ -276,7 +276,7 @@ internal sealed class SettingSourcesTests
             Is.EqualTo(
                 new[]
                 {
-                    "ETCD_ROOT_PASSWORD is not a setting of loom serve and is ignored",
+                    "ETCD_ON_K8S is not a setting of loom serve and is ignored",
                     "ETCD_VERSION is not a setting of loom serve and is ignored",
                 }
             )

@@ -11,6 +11,9 @@ namespace Loom.Server.Tests.Configuration;
 internal sealed class StartAdviceTests
 {
     private const string Observer = "--observer --seeds http://loom:2380";
+    private const string Protected = "--allow-anonymous=false";
+    private const string Everywhere = "--listen-client-urls http://0.0.0.0:2379";
+    private const string Image = $"{Protected} {Everywhere}";
     private const string ListenHere = "--listen-client-urls https://127.0.0.1:2379";
 
     [TestCase(
@@ -32,6 +35,24 @@ internal sealed class StartAdviceTests
         "name the two files",
         "--observer --seeds https://loom:2380 --peer-cert-file a.pem --peer-key-file a.key"
     )]
+    [TestCase(Image, "LOOM_ROOT_PASSWORD", $"{Image} --root-password secret")]
+    [TestCase(Image, "LOOM_ALLOW_ANONYMOUS=true", $"{Everywhere} --allow-anonymous=true")]
+    [TestCase(
+        $"{Image} --cert-file a.pem --key-file a.key --trusted-ca-file ca.pem",
+        "https",
+        $"{Protected} --listen-client-urls https://0.0.0.0:2379 --cert-file a.pem --key-file a.key --trusted-ca-file ca.pem"
+    )]
+    [TestCase(
+        $"{Protected} --listen-peer-urls http://0.0.0.0:2380",
+        "LOOM_ROOT_PASSWORD",
+        $"{Protected} --listen-peer-urls http://0.0.0.0:2380 --root-password secret"
+    )]
+    [TestCase(
+        $"{Image} {Observer}",
+        "LOOM_OBSERVER_USER",
+        $"{Image} {Observer} --observer-user root --observer-password secret"
+    )]
+    [TestCase($"{Observer} --root-password secret", "--root-password to the members", Observer)]
     [TestCase("--nmae x", "did you mean --name?", "--name x")]
     [TestCase("--name", "write --name=VALUE", "--name=VALUE")]
     [TestCase("--heartbeat-interval 0", "such as 100ms", "--heartbeat-interval 100")]

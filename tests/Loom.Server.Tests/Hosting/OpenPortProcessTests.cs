@@ -40,6 +40,30 @@ internal sealed class OpenPortProcessTests
 
     [Test]
     [Category(Tier.Slow)]
+    public async Task A_root_password_protects_the_port_from_its_first_moment_and_only_at_the_first_start()
+    {
+        RequireNetworks();
+        string file = Path.Combine(directory, "password");
+        await File.WriteAllTextAsync(file, "secret\r\n", System.Text.Encoding.UTF8);
+        string[] flags = ["--bcrypt-cost", "4", "--allow-anonymous=false", "--root-password-file", file];
+        using (WatchedProcess first = Start(flags))
+        {
+            await first.WaitUntilReadyAsync();
+            first.RunBeside("sh", "-c", "etcdctl get any 2>&1 | grep 'user name is empty'");
+            first.RunBeside("etcdctl", "--user=root:secret", "put", "key", "value");
+            await first.TerminateAsync();
+            Assert.That(first.Error, Does.Not.Contain(Warning));
+        }
+
+        await File.WriteAllTextAsync(file, "other");
+        using WatchedProcess again = Start(flags);
+        await again.WaitUntilReadyAsync();
+        again.RunBeside("etcdctl", "--user=root:secret", "get", "key");
+        await again.TerminateAsync();
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
     public async Task An_open_port_for_members_is_told()
     {
         RequireNetworks();

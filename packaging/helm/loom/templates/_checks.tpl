@@ -17,7 +17,10 @@
 {{- if and .Values.tls.clientSecret (not .Values.tls.serverSecret) }}
 {{- fail "tls.clientSecret needs tls.serverSecret." }}
 {{- end }}
-{{- range list "name" "data-dir" "datacenter" "config-file" "initial-cluster" "form-with-standbys" "initial-cluster-token" "listen-peer-urls" "initial-advertise-peer-urls" "listen-metrics-urls" "peer-cert-file" "peer-key-file" "peer-trusted-ca-file" "restore-from" "restore-at" "replaces" "restore-bump-revision" }}
+{{- if not (or .Values.rootPasswordSecret .Values.tls.clientSecret .Values.allowAnonymous) }}
+{{- fail "Any pod could read and change all keys. Set rootPasswordSecret to a Secret with the key password, or require client certificates with tls.clientSecret. To run without both, set allowAnonymous=true." }}
+{{- end }}
+{{- range list "allow-anonymous" "root-password" "name" "data-dir" "datacenter" "config-file" "initial-cluster" "form-with-standbys" "initial-cluster-token" "listen-peer-urls" "initial-advertise-peer-urls" "listen-metrics-urls" "peer-cert-file" "peer-key-file" "peer-trusted-ca-file" "restore-from" "restore-at" "replaces" "restore-bump-revision" }}
 {{- if hasKey $.Values.settings . }}
 {{- fail (printf "The chart sets %s itself. Remove it from settings." .) }}
 {{- end }}

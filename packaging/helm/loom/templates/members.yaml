@@ -92,6 +92,9 @@ spec:
             - --listen-client-urls={{ include "loom.clientScheme" $ }}://{{ $.Values.listenAddress }}:2379
             - --advertise-client-urls={{ include "loom.clientScheme" $ }}://$(POD_NAME).{{ include "loom.domain" $ }}:2379
             - --listen-metrics-urls=http://{{ $.Values.listenAddress }}:2381
+            {{- if or $.Values.allowAnonymous (not $secrets.peer) }}
+            - --allow-anonymous=true
+            {{- end }}
             {{- if $secrets.peer }}
             - --peer-cert-file=/run/loom/peer/tls.crt
             - --peer-key-file=/run/loom/peer/tls.key
@@ -114,7 +117,14 @@ spec:
             {{- end }}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- with $.Values.rootPasswordSecret }}
+            - {name: LOOM_ROOT_PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}}
+            {{- end }}
             # For kubectl exec.
+            {{- with $.Values.rootPasswordSecret }}
+            - {name: LOOM_USER, value: root}
+            - {name: LOOM_PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}}
+            {{- end }}
             - {name: LOOM_ENDPOINTS, value: "{{ include "loom.clientScheme" $ }}://$(POD_NAME).{{ include "loom.domain" $ }}:2379"}
             - {name: XDG_CONFIG_HOME, value: /tmp/config}
             {{- include "loom.clientTls" $ | nindent 12 }}
