@@ -142,6 +142,30 @@ class Packages(Case):
             self.assertIn("LOOMTXN001", output)
             self.assertIn("LOOMMAP001", output)
 
+    def test_a_reader_of_all_pages_gets_the_analyzer_in_each_project(self):
+        """The feed is that of packaging/nuget/build, which runs the pages' first command with the settings of a release."""
+        pack = "dotnet pack ../loom/packaging/nuget/packages.slnf -c Release -o ../loom/artifacts/packages"
+        reader = self.folder / "reader"
+        (reader / "loom/artifacts").mkdir(parents=True)
+        (reader / "loom/artifacts/packages").symlink_to(self.feed)
+        env = QUICK | {"RunAnalyzers": "true", "NUGET_PACKAGES": str(reader / "cache"), "RestoreFallbackFolders": str(RESTORED)}
+        for name, pages in ("First", ["README.md"]), ("Second", ["docs/embed/add-the-package.md", "docs/embed/testing.md"]):
+            blocks = [block for page in pages for block in re.findall(r"(?s)```sh\n(.*?)```", (REPOSITORY / page).read_text())]
+            script = "".join(block for block in blocks if pack in block or "dotnet add package" in block)
+            self.assertIn(pack, script)
+            project = reader / name
+            run("dotnet", "new", "classlib", "-o", project, "--no-restore", env=env)
+            run("bash", "-e", "-c", script.replace(pack, ""), cwd=project, env=env)
+            (project / "Shop.cs").write_text(
+                """using Loom;
+
+                class Shop(ILoomStore store)
+                {
+                    public Task Run(List<string> payers) => store.CommitAsync(t => payers.ForEach(async p => await t.GetAsync<int>(p)));
+                }"""
+            )
+            self.assertIn("error LOOMTXN001", run("dotnet", "build", "-v", "q", cwd=project, env=env, expect=1))
+
     def test_only_the_core_has_the_analyzer_and_no_package_excludes_it(self):
         for name in LIBRARIES:
             self.assertEqual("analyzers/dotnet/cs/Loom.Analyzers.dll" in opened(self.feed, name)[0], name == "Loom.Core")

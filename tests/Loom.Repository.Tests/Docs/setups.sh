@@ -77,12 +77,6 @@ setup_lost() {
     for name in east1 west1 south1; do stop $name; done
 }
 
-# The folder of a .NET project, with a checkout of Loom in ../loom.
-setup_project() {
-    ln -s "$LOOM" ../loom
-    echo '<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup></Project>' >App.csproj
-}
-
 # ---- For the marks "before" and "after"
 
 # The list of members of setup_cluster. A page may set another one before it calls member.
