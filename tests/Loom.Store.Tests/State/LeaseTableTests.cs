@@ -98,7 +98,7 @@ internal sealed class LeaseTableTests
             "an owner that is not there"
         );
         Assert.That(() => AllLeases.Decode([.. good, 0]), Refused(RaftErrorCode.Corruption));
-        Assert.That(() => AllLeases.Decode([3, .. good[1..]]), Refused(RaftErrorCode.CannotOpen));
+        Assert.That(() => AllLeases.Decode([4, .. good[1..]]), Refused(RaftErrorCode.CannotOpen));
         Assert.That(() => AllLeases.Decode([2, 255, 255, 255, 255, 0, 0]), Refused(RaftErrorCode.Corruption));
         Assert.That(
             () => AllLeases.Decode(Bytes(new([new(4, 5, 200), new(-3, 5, 200)]))),

@@ -108,10 +108,11 @@ internal sealed class LoomTestClusterTests
     }
 
     [Test]
-    public async Task Without_a_quorum_nothing_is_written_and_the_time_of_leases_stands_still()
+    public async Task Without_a_quorum_nothing_is_written_and_the_time_of_renewed_leases_stands_still()
     {
         await using LoomTestCluster cluster = new();
         await cluster["east"].LeaseAsync("a", Life);
+        await cluster["east"].Leases.KeepAliveAsync(cluster["east"].Get("a")!.Lease);
         await cluster.KillAsync("west");
         cluster.Cut("south");
 
