@@ -110,6 +110,9 @@ internal static class GoldenShop
         await store.PutAsync("last-invoice", await store.NextIdAsync("invoices"));
         await store.Leases.GrantAsync(TimeSpan.FromDays(1), new LeaseId(7));
         await store.PutAsync("leased", "held", new LeaseId(7));
+
+        // Without a renewal, the lease would end by the date, and later builds open these files after that.
+        await store.Leases.KeepAliveAsync(new LeaseId(7));
         await store.Auth.AddUserAsync("ann", Password);
         await store.Auth.AddRoleAsync("clerk");
         await store.Auth.GrantRoleAsync("ann", "clerk");
