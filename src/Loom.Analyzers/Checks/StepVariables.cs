@@ -24,7 +24,12 @@ internal sealed class StepVariables(WorkflowCode code)
                     );
                 if (variable is not null)
                 {
-                    yield return Rules.StepSetsVariable.At(write, variable.Name, "a replay skips the step");
+                    yield return Rules.StepSetsVariable.At(
+                        write,
+                        !MayFillCache(write),
+                        variable.Name,
+                        "a replay skips the step"
+                    );
                 }
             }
         }
@@ -43,6 +48,15 @@ internal sealed class StepVariables(WorkflowCode code)
             .Select(one => OriginOf(one) ?? CollectionOf(one));
         return objects.Concat(aliased).Prepend(TargetOf(write));
     }
+
+    /// <summary>Recognizes <c>client ??= new()</c>, and the call of a client that keeps state such as a token.</summary>
+    private static bool MayFillCache(IOperation write) =>
+        write is ICoalesceAssignmentOperation
+        || (
+            write is IInvocationOperation { Instance: { } client }
+            && !IsThis(client)
+            && WorkflowApi.IsAwaitable(write.Type)
+        );
 
     private static IOperation? CollectionOf(IOperation item) =>
         item.Loops()

@@ -54,7 +54,16 @@ internal sealed class OutsideObjects(ProjectSource source)
             );
 
     private IEnumerable<ISymbol?> NamesOf(Expression value, IOperation function) =>
-        SameObjects(value, function).Select(SymbolOf);
+        SameObjects(value, function).Where(use => !IsOwnCopy(use, function)).Select(SymbolOf);
+
+    /// <summary>Returns whether a variable of the function holds a copy, as for a struct or the result of <c>ToList</c>.</summary>
+    private bool IsOwnCopy(IOperation use, IOperation function) =>
+        IsDeclaredIn(SymbolOf(use)!, function)
+        && (
+            use.Type?.IsValueType == true
+            || (WorkflowApi.IsCollection(use.Type) && OriginOf(use) is IInvocationOperation)
+            || OutsideUseOf(new(use), function) is null
+        );
 
     /// <summary>Returns the uses of variables in a function that hold the object of a value, or a collection with it.</summary>
     private IEnumerable<IOperation> SameObjects(Expression value, IOperation function) =>

@@ -97,10 +97,20 @@ internal sealed class ValueOrigins(ProjectSource source)
             // An old version is put on purpose, to restore it. A projection is no record.
             IInvocationOperation { TargetMethod.Name: "AtRevision" or "Select" or "SelectMany" } => [],
             IInvocationOperation call when IsTransactionCall(call, "Query") => [],
-            IInvocationOperation call => [call.Receiver()],
+
+            // Only a generic method, such as First or ToListAsync, passes on the objects of its receiver.
+            IInvocationOperation call when IsGeneric(call.TargetMethod.OriginalDefinition.ReturnType) =>
+            [
+                call.Receiver(),
+            ],
             ILocalReferenceOperation local => ValuesBefore(local),
             _ => [],
         };
+
+    private static bool IsGeneric(ITypeSymbol type) =>
+        type is ITypeParameterSymbol
+        || (type is IArrayTypeSymbol array && IsGeneric(array.ElementType))
+        || (type is INamedTypeSymbol named && named.TypeArguments.Any(IsGeneric));
 
     private static bool IsOfLibrary(ISymbol member) => IsOfLoom(member) || IsOfDotNet(member.ContainingType);
 

@@ -11,6 +11,21 @@ internal sealed class HelperTests
     private const string Machine =
         """class Vm(WorkflowContext job, IShop shop) { string id; public Task AddAsync(string name) { id = name; return job.StepAsync(name, _ => shop.DoAsync(id), undo: _ => shop.DoAsync(id)); } }""";
 
+    [Test]
+    public async Task A_client_that_keeps_state_between_steps_gets_only_a_warning()
+    {
+        Snippet workflow = Snippet.Of(
+            """
+            Api api = new();
+            await job.StepAsync("first", _ => api.CallAsync());
+            await job.StepAsync("second", _ => api.CallAsync());
+            """,
+            otherFile: """public class Api { string token; public async Task CallAsync() { token ??= "t"; await Task.Yield(); } }"""
+        );
+
+        Assert.That(await workflow.FindingsAsync(), Is.EqualTo("warning 7, warning 7"));
+    }
+
     [TestCase(
         """class Steps(WorkflowContext job, IShop shop) { public Task PayAsync() => job.StepAsync("pay", _ => SendAsync()); Task SendAsync() => shop.DoAsync(job.IdempotencyKey + DateTime.UtcNow); }""",
         "await new Steps(job, shop).PayAsync();"

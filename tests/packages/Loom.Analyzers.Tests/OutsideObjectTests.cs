@@ -75,6 +75,15 @@ internal sealed class OutsideObjectTests
     [TestCase("Shelf shelf = new() { Count = 4 };", $"""shelf.Notes.Clear(); shelf.Notes.Add("new"); {Put}""")]
     [TestCase("Shelf shelf = new() { Count = 4 }; int runs = 0;", $"""runs++; t.Put("runs", runs); {Put}""")]
     [TestCase(Read, """t.Put(shelves, "apple", new Shelf { Count = shelf.Count - 1 });""")]
+    [TestCase("Shelf model = new() { Count = 5 };", $"Shelf shelf = model.Copy(); shelf.Count--; {Put}")]
+    [TestCase(
+        "List<string> notes = []; Shelf shelf = new() { Count = 4 };",
+        $"""List<string> own = notes.ToList(); own.Add("sold"); t.Put("notes", own); {Put}"""
+    )]
+    [TestCase(
+        "List<string> keys = await shelves.WithKeys().Select(one => one.Key).ToListAsync();",
+        $"foreach (string key in keys) {{ Shelf shelf = (await t.GetAsync(shelves, key))!; shelf.Count--; {Put} }}"
+    )]
     public async Task A_function_that_is_safe_to_repeat_compiles(string before, string function)
     {
         Source right = Commit(before, function);

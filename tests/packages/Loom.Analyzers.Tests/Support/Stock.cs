@@ -11,6 +11,7 @@ internal static class Stock
             public Shelf? Draft { get; set; }
             public List<string> Notes { get; set; } = [];
             public void Sell() => Count--;
+            public Shelf Copy() => (Shelf)MemberwiseClone();
         }
         public interface IItems { Task<Item?> FindAsync(string id); Task SaveAsync(Item item); void Save(LoomTransaction t, Item item); }
         public class Items(LoomMap<string, Item> map) : IItems
