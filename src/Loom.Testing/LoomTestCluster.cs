@@ -33,6 +33,20 @@ public sealed class LoomTestCluster : IAsyncDisposable
     /// <inheritdoc cref="LoomTestStore.Time"/>
     public TimeProvider Time => cluster.Time;
 
+    /// <inheritdoc cref="LoomTestStore.RunsTransactionsTwice"/>
+    public bool RunsTransactionsTwice
+    {
+        get => cluster.Clock.RunsTransactionsTwice;
+        set => cluster.Clock.RunsTransactionsTwice = value;
+    }
+
+    /// <inheritdoc cref="LoomTestStore.ReplaysAfterEachStep"/>
+    public bool ReplaysAfterEachStep
+    {
+        get => cluster.Clock.ReplaysAfterEachStep;
+        set => cluster.Clock.ReplaysAfterEachStep = value;
+    }
+
     /// <summary>Returns the store in a datacenter. After a restart, that is a new object.</summary>
     /// <exception cref="InvalidOperationException">The datacenter was killed.</exception>
     public LoomStore this[string datacenter] => cluster.StoreOf(datacenter);

@@ -39,9 +39,30 @@ public sealed partial class LoomTestStore : IAsyncDisposable
     public TimeProvider Time => cluster.Time;
 
     /// <summary>
+    /// Whether the function of each transaction and update runs at least twice. The first run is discarded, as it is
+    /// after a conflict in a cluster. That reveals a function with effects outside its transaction. The default is true.
+    /// </summary>
+    public bool RunsTransactionsTwice
+    {
+        get => cluster.Clock.RunsTransactionsTwice;
+        set => cluster.Clock.RunsTransactionsTwice = value;
+    }
+
+    /// <summary>
+    /// Whether each workflow is replayed from its first line after each step, as it is after a deployment. That reveals
+    /// code which should be in a step and is not, and a step that changes the workflow's objects. The default is true.
+    /// </summary>
+    /// <remarks>The replay waits for steps that run in parallel, so it repeats no step, and uses no attempt.</remarks>
+    public bool ReplaysAfterEachStep
+    {
+        get => cluster.Clock.ReplaysAfterEachStep;
+        set => cluster.Clock.ReplaysAfterEachStep = value;
+    }
+
+    /// <summary>
     /// Whether a worker drops its job after each step or undo that it has recorded, as if it had died. The job is taken
-    /// over at once, and its workflow is replayed from the first line. That reveals code which should be in a step and
-    /// is not. The default is false.
+    /// over at once. Steps that ran in parallel are interrupted and run again, which reveals those that are not
+    /// idempotent. The default is false.
     /// </summary>
     public bool KillsWorkerAfterEachStep
     {

@@ -13,6 +13,7 @@ internal sealed class JobSuccessorTests
 
     [Test]
     [Pairwise]
+    [CountsRuns]
     public async Task Each_successor_runs_once(
         [Values] bool isWorkflow,
         [Values] bool replaces,

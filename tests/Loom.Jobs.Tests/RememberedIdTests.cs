@@ -17,6 +17,7 @@ internal sealed class RememberedIdTests
     private static readonly JobOptions Own = Plain with { Id = "message-7" };
 
     [Test]
+    [CountsRuns]
     public async Task A_message_that_comes_again_within_a_week_does_not_run_twice([Values] bool isWorkflow)
     {
         await using RunningQueue queue = await DoneAsync(isWorkflow, ago: FromDays(6));

@@ -40,6 +40,7 @@ public sealed class SignalAppendTests
     }
 
     [Test]
+    [CountsRuns]
     public async Task A_transaction_runs_once_although_another_sender_and_the_worker_come_between()
     {
         await using StepQueue queue = new(job => CollectAsync(job, 3));
@@ -79,6 +80,7 @@ public sealed class SignalAppendTests
 
     [TestCase(50, JobState.Done)]
     [TestCase(70, JobState.Dead)]
+    [CountsRuns]
     public async Task A_late_worker_judges_a_signal_by_when_it_was_stored(int seconds, JobState end)
     {
         await using StepQueue queue = new(job => job.WaitForSignalAsync<Purchase>(FromSeconds(60)));

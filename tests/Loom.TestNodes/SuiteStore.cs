@@ -40,6 +40,8 @@ internal sealed class SuiteStore : IAsyncDisposable
         {
             string[] datacenters = run.Role == StoreRole.TestStore ? [datacenter] : ["east", "west", "south"];
             memory = new MemoryCluster(datacenters, options, start: null);
+            memory.Clock.RunsTransactionsTwice = !CountsRunsAttribute.IsOnCurrentTest;
+            memory.Clock.ReplaysAfterEachStep = !CountsRunsAttribute.IsOnCurrentTest;
             bool leads = run.Role is StoreRole.TestStore or StoreRole.Leader;
             datacenter = leads ? memory.Leader! : datacenters.First(name => name != memory.Leader);
             replica = memory.StoreOf(datacenter);

@@ -34,6 +34,12 @@ internal sealed partial class TransactionReads
     public Dictionary<object, TrackedValue>? LentEarlier { get; init; }
 
     /// <summary>
+    /// Whether a test store discards this run, whatever it does (<see cref="ITransactionFaults"/>). Such a run is no sign
+    /// of contention.
+    /// </summary>
+    public bool IsRehearsal { get; init; }
+
+    /// <summary>
     /// The error for the first thing that the function must not do, such as a direct write, or null. The call fails with
     /// it and is not retried, even if the function has caught it or has not awaited it.
     /// </summary>

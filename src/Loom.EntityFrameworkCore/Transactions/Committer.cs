@@ -85,7 +85,7 @@ internal sealed class Committer(LoomDatabase database, Statement statement, Comm
             throw reads.LeaveGroup();
         }
 
-        runs++;
+        runs += reads.IsRehearsal ? 0 : 1;
         using QueryMeter meter = new(limits);
         Draft draft = await MeteredWork
             .RunAsync(meter, () => Build(new(database, revision, meter, reads)))

@@ -1,4 +1,5 @@
 using Loom.Core.Locks;
+using Loom.Core.Transactions;
 using Loom.Jobs;
 
 namespace Loom.Testing.Clock;
@@ -7,7 +8,7 @@ namespace Loom.Testing.Clock;
 /// The test's clock as one simulated process sees it. All processes read the same time, but each has its own timers, so
 /// that a test can pause one of them.
 /// </summary>
-internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock, IWorkerFaults
+internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock, IWorkerFaults, ITransactionFaults
 {
     private volatile TaskCompletionSource paused = NewSignal();
 
@@ -24,6 +25,10 @@ internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock,
     public Task Paused => paused.Task;
 
     public bool KillsAfterEachStep => clock.KillsAfterEachStep;
+
+    public bool ReplaysAfterEachStep => clock.ReplaysAfterEachStep;
+
+    public bool RunsTransactionsTwice => clock.RunsTransactionsTwice;
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 

@@ -47,6 +47,10 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
     /// </summary>
     public bool KillsAfterEachStep { get; set; }
 
+    public bool ReplaysAfterEachStep { get; set; } = true;
+
+    public bool RunsTransactionsTwice { get; set; } = true;
+
     public AlarmQueue<TestTimer> Timers { get; } = new();
 
     public AlarmQueue<ClockBrake> Brakes { get; } = new();

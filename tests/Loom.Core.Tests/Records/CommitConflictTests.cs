@@ -58,6 +58,7 @@ internal sealed class CommitConflictTests
     [TestCase("jobs", "enqueue", 2)]
     [Category(Tier.Slow)]
     [Needs(Need.Memory)]
+    [CountsRuns]
     public async Task The_function_runs_again_exactly_if_what_it_read_has_changed(string read, string change, int runs)
     {
         foreach (string way in (string[])["store", "fence", "complete", "heartbeat"])

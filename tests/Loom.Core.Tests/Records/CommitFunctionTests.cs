@@ -83,6 +83,7 @@ internal sealed class CommitFunctionTests
     /// <summary>A sorted dictionary is the model. Each read must agree with it, and so must the store after the commit.</summary>
     [Test]
     [Category(Tier.Slow)]
+    [CountsRuns]
     public async Task Random_reads_see_the_writes_before_them_and_the_last_write_of_each_key_counts()
     {
         ILoomStore store = SuiteStore.Open();
@@ -226,6 +227,7 @@ internal sealed class CommitFunctionTests
     }
 
     [Test]
+    [CountsRuns]
     public async Task A_task_that_the_function_leaves_behind_is_outside_of_the_transaction()
     {
         ILoomStore store = SuiteStore.Open();
@@ -250,6 +252,7 @@ internal sealed class CommitFunctionTests
     }
 
     [Test]
+    [CountsRuns]
     public async Task A_function_that_only_reads_ends_although_a_writer_always_comes_between()
     {
         ILoomStore store = SuiteStore.Open();

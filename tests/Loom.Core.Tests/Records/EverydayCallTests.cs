@@ -312,6 +312,7 @@ internal sealed class EverydayCallTests
     }
 
     [Test]
+    [CountsRuns]
     public async Task Traces_show_queries_and_reruns_with_their_map()
     {
         ILoomStore store = SuiteStore.Open();

@@ -80,6 +80,7 @@ internal sealed class LoadTests
     }
 
     [Test]
+    [CountsRuns]
     public async Task A_transaction_with_many_writes_still_reads_the_newest_of_each_key()
     {
         ILoomStore store = SuiteStore.Open();

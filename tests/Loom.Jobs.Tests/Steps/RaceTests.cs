@@ -119,6 +119,7 @@ public sealed class RaceTests
     }
 
     [Test]
+    [CountsRuns]
     public async Task The_open_step_of_a_loser_is_undone_before_its_clean_up_and_what_it_has_finished_stands(
         [Values] bool kills
     )

@@ -14,6 +14,7 @@ namespace Loom.Jobs.Tests.Steps;
 public sealed class ReplayTests
 {
     [Test]
+    [CountsRuns]
     public async Task A_race_has_the_same_winner_in_each_run()
     {
         await using StepQueue queue = new();

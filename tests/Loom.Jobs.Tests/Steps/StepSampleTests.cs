@@ -112,6 +112,7 @@ internal sealed class StepSampleTests
     }
 
     [Test]
+    [CountsRuns]
     public async Task The_scope_and_the_middleware_of_a_handler_end_when_its_job_waits_and_not_before_its_steps()
     {
         await using SuiteStore test = new();

@@ -151,7 +151,7 @@ public sealed class WaitTests
         {
             Task work = job.StepAsync("work", _ => heard.Task);
             await AwaitApprovalAsync(job);
-            heard.SetResult();
+            heard.TrySetResult();
             await work;
         };
         queue.Start();

@@ -14,6 +14,7 @@ internal sealed class WalkthroughSampleTests
     private static readonly SampleConsole Console = new();
 
     [Test]
+    [CountsRuns]
     public async Task A_replay_repeats_the_workflow_and_not_its_finished_step()
     {
         await using SuiteStore test = new();

@@ -66,7 +66,11 @@ internal sealed class GoldenFileTests
     [TestCaseSource(nameof(Releases))]
     public async Task The_same_jobs_are_stored_with_the_same_values(string release)
     {
-        await using LoomTestStore test = new(start: GoldenJobs.Start);
+        await using LoomTestStore test = new(start: GoldenJobs.Start)
+        {
+            ReplaysAfterEachStep = false,
+            RunsTransactionsTwice = false,
+        };
         await new GoldenJobs(test).MakeAsync();
         AssertNone((await GoldenJobFields.ReadAsync(test)).DifferencesFrom(LinesOf(release, "job-fields.txt")));
     }
@@ -124,7 +128,11 @@ internal sealed class GoldenFileTests
 
     private static async Task WriteJobsAsync(string folder)
     {
-        await using LoomTestStore test = new(start: GoldenJobs.Start);
+        await using LoomTestStore test = new(start: GoldenJobs.Start)
+        {
+            ReplaysAfterEachStep = false,
+            RunsTransactionsTwice = false,
+        };
         await new GoldenJobs(test).MakeAsync();
         string[] pairs = await GoldenPairs.SaveAsync(test);
         await File.WriteAllLinesAsync(Path.Combine(folder, "job-bytes.txt"), GoldenJobBytes.Lines());

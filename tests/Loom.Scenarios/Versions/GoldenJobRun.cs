@@ -15,6 +15,10 @@ internal static class GoldenJobRun
     public static async Task<GoldenFacts> ObserveAsync(string[] pairs)
     {
         await using LoomTestStore test = await GoldenPairs.LoadAsync(pairs);
+
+        // The golden files list each run of a handler, as a cluster makes them.
+        test.ReplaysAfterEachStep = false;
+        test.RunsTransactionsTwice = false;
         IReadOnlyList<string> queues = await JobQueue.ListNamesAsync(test.Store);
         GoldenFacts facts = new();
         await AddQueuesAsync("loaded");

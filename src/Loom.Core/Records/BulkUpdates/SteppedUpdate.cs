@@ -202,7 +202,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
             }
 
             // A further run means that other writers want these records. Fewer records are less likely to change under it.
-            if (++runs > 1)
+            if (!t.Reads.IsRehearsal && ++runs > 1)
             {
                 steps.Shrink();
             }

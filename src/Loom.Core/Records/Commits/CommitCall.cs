@@ -32,6 +32,9 @@ internal sealed class CommitCall : IDisposable
     // Whether this replica is known to have applied all writes that were acknowledged before the call.
     private bool isFresh;
 
+    // Whether the next run is the one that a test store discards.
+    private bool isRehearsal;
+
     // How many attempts have failed because the lease for a time to live was gone.
     private int lostLeases;
     private Backoff? indexWait;
@@ -43,6 +46,7 @@ internal sealed class CommitCall : IDisposable
         call = new QueuedCall(loop, ct);
         route = new CommitRoute(call);
         isFresh = loop.IsFresh;
+        isRehearsal = loop.Store.Time is ITransactionFaults { RunsTransactionsTwice: true };
     }
 
     private ILoomStore Store => call.Loop.Store;
@@ -56,9 +60,14 @@ internal sealed class CommitCall : IDisposable
     {
         call.Token.ThrowIfCancellationRequested();
         await route.AwaitRunAsync().ConfigureAwait(false);
-        TransactionReads reads = new(Store, call.Token, route.Earlier) { LentEarlier = lentObjects };
+        TransactionReads reads = new(Store, call.Token, route.Earlier)
+        {
+            LentEarlier = lentObjects,
+            IsRehearsal = isRehearsal,
+        };
+        isRehearsal = false;
         trace.BeginRun();
-        if (await TryBuildAsync(reads).ConfigureAwait(false) is not { } commit)
+        if (await TryBuildAsync(reads).ConfigureAwait(false) is not { } commit || reads.IsRehearsal)
         {
             return null;
         }

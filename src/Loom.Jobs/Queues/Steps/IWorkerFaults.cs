@@ -6,6 +6,9 @@ namespace Loom.Jobs;
 /// </summary>
 internal interface IWorkerFaults
 {
+    /// <summary>Whether a worker returns a job to its queue after each step, so that the workflow is replayed.</summary>
+    bool ReplaysAfterEachStep { get; }
+
     /// <summary>Whether a worker drops a job after each step that it has recorded, as if the worker had died.</summary>
     bool KillsAfterEachStep { get; }
 

@@ -21,6 +21,9 @@ internal sealed class StepRunner(JobContext job, Journal journal)
     /// </summary>
     public string? LastError { get; private set; }
 
+    /// <summary>Whether the end of an attempt has been recorded since this worker claimed the job.</summary>
+    public bool HasRecordedAttempt { get; private set; }
+
     private DateTimeOffset Now => held.Store.Time.GetUtcNow();
 
     /// <summary>Returns the words by which <see cref="LastError"/> names a step or an undo.</summary>
@@ -284,6 +287,7 @@ internal sealed class StepRunner(JobContext job, Journal journal)
             await attempt.DisposeScopeAsync().ConfigureAwait(false);
         }
 
+        HasRecordedAttempt = true;
         if (held.Store.Time is IWorkerFaults { KillsAfterEachStep: true })
         {
             held.Drop();

@@ -246,6 +246,11 @@ internal sealed partial class WorkflowRun
             AsyncStateTracker.Token seen = changed.CurrentState;
             running.Collect(replay);
             ThrowIfHalted();
+            if (IsReplayDue())
+            {
+                return EndWith(RunEnd.GivenBack);
+            }
+
             if (journal.IsStale)
             {
                 await journal.ReadAsync().ConfigureAwait(false);
@@ -284,6 +289,19 @@ internal sealed partial class WorkflowRun
             }
         }
     }
+
+    /// <summary>
+    /// Returns whether a test store wants the workflow to start over under a new claim. That waits for parallel steps, so
+    /// that none runs twice. A job whose step awaits a retry is suspended instead, which shows the step's error.
+    /// </summary>
+    private bool IsReplayDue() =>
+        runner.HasRecordedAttempt
+        && !running.IsActive
+        && replay.Fault is null
+        && held.Store.Time is IWorkerFaults { ReplaysAfterEachStep: true }
+        && (runner.LastError is null || !journal.Entries.All.Exists(AwaitsRetry));
+
+    private static bool AwaitsRetry(StepRecord entry) => entry is { Kind: JobStepKind.Step, DueAt: not null };
 
     private async Task<State> ConcludeAsync()
     {

@@ -30,7 +30,11 @@ internal sealed class Story(LoomTestStore test, Type workflow)
         {
             foreach (bool kills in new[] { false, true })
             {
-                await using LoomTestStore test = new() { KillsWorkerAfterEachStep = kills };
+                await using LoomTestStore test = new()
+                {
+                    KillsWorkerAfterEachStep = kills,
+                    ReplaysAfterEachStep = kills,
+                };
                 await new Story(test, workflow).CheckAsync(story, await snippet.BodyAsync());
             }
         }
