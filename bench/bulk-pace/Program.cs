@@ -49,7 +49,7 @@ async Task<object> RunAsync(string command, int records)
         case "load":
             return await accounts.LoadAsync(Accounts(records), account => account.Id);
         case "start-loads":
-            return Repeat(() => accounts.LoadAsync(Accounts(records), account => account.Id));
+            return Repeat(() => accounts.LoadAsync(Accounts(records), account => account.Id, overwrite: true));
         case "start-updates":
             return Repeat(UpdateAllAsync);
         case "start-build":
@@ -78,7 +78,7 @@ IEnumerable<Account> Accounts(int records)
 }
 
 #if HAS_UPDATE_IN_STEPS
-Task UpdateAllAsync() => accounts.UpdateInStepsAsync(Post);
+Task UpdateAllAsync() => accounts.UpdateInStepsAsync(Post, name: $"post-{Guid.NewGuid():N}");
 #else
 // A build without that call needs a loop of transactions, as the application would have written it.
 async Task UpdateAllAsync()

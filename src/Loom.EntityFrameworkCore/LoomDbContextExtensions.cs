@@ -120,7 +120,7 @@ public static class LoomDbContextExtensions
             (sharedName is null ? db.Set<TEntity>() : db.Set<TEntity>(sharedName))
                 .IgnoreQueryFilters()
                 .TagWith("Loom only translates this backfill now, and runs it for the rows that lack a value")
-                .ExecuteUpdateInStepsAsync(set => set.SetProperty(property, value), ct)
+                .ExecuteUpdateInStepsAsync(LoomUpdate.Idempotent, set => set.SetProperty(property, value), ct)
         );
         return entity;
     }

@@ -1,33 +1,23 @@
 using System.Data.Common;
+using Loom;
 using Loom.EntityFrameworkCore.Ado;
 using Loom.EntityFrameworkCore.Planning;
 using Microsoft.EntityFrameworkCore.Query;
 
 namespace Microsoft.EntityFrameworkCore;
 
-/// <summary>Changes more rows than one commit can hold. On another database, the calls without a name run as one statement.</summary>
+/// <summary>Changes more rows than one commit can hold. On another database, a delete and an idempotent update run as one statement.</summary>
 public static class LoomQueryableExtensions
 {
-    /// <summary>Updates any number of rows, in several commits. Other callers can see some rows changed and others not yet.</summary>
-    /// <remarks>
-    /// The rows are those that match at the start, and still match at their step. If the call fails, the earlier steps stay.
-    /// So give it a condition that excludes the rows which are done, and it can be repeated.
-    /// </remarks>
-    /// <returns>The number of rows that were updated.</returns>
-    /// <exception cref="InvalidOperationException">The context has a transaction.</exception>
-    public static Task<int> ExecuteUpdateInStepsAsync<TSource>(
-        this IQueryable<TSource> source,
-        Action<UpdateSettersBuilder<TSource>> setPropertyCalls,
-        CancellationToken cancellationToken = default
-    ) => source.TagWith(Plan.InStepsTag).ExecuteUpdateAsync(setPropertyCalls, cancellationToken);
-
     /// <summary>Updates any number of rows in several commits, once in the cluster, however many servers call it.</summary>
     /// <remarks>
     /// Each step stores its position, so no row is changed twice, and a call after a crash goes on behind the last step. All
     /// callers return when the update is done, and later ones at once. A row that is inserted meanwhile may be left out.
     /// </remarks>
     /// <param name="source">The rows. Each call with this name must have the same values in its query.</param>
-    /// <param name="name">Names the update within its table: up to 100 characters, without a slash.</param>
+    /// <param name="name">Names the update within its table: up to 100 characters, without a slash. If the update
+    /// is safe to apply twice to a row, you can pass <see cref="LoomUpdate.Idempotent"/> instead. Then each call updates the
+    /// rows that match at its start, and still match at their step.</param>
     /// <param name="setPropertyCalls">The new values.</param>
     /// <param name="cancellationToken">Stops the update. Its steps so far stay.</param>
     /// <returns>The number of rows that all callers together have updated.</returns>
@@ -42,18 +32,16 @@ public static class LoomQueryableExtensions
     {
         ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(name);
-        await using (DbCommand probe = source.Select(_ => 0).CreateDbCommand())
+        if (name != LoomUpdate.Idempotent)
         {
-            if (probe is not LoomCommand)
-            {
-                throw new NotSupportedException(
-                    "Only Loom can run an update once by its name. Nothing was applied. Call it inside if (db.Database.IsLoom()), and use a migration for another database."
-                );
-            }
+            RequireLoom(source);
+            UpdateName.Current = UpdateName.Of(name, source);
         }
 
-        UpdateName.Current = UpdateName.Of(name, source);
-        return await source.ExecuteUpdateInStepsAsync(setPropertyCalls, cancellationToken).ConfigureAwait(false);
+        return await source
+            .TagWith(Plan.InStepsTag)
+            .ExecuteUpdateAsync(setPropertyCalls, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Deletes any number of rows, in several commits. A row and its cascades are always in the same commit.</summary>
@@ -64,4 +52,15 @@ public static class LoomQueryableExtensions
         this IQueryable<TSource> source,
         CancellationToken cancellationToken = default
     ) => source.TagWith(Plan.InStepsTag).ExecuteDeleteAsync(cancellationToken);
+
+    private static void RequireLoom<TSource>(IQueryable<TSource> source)
+    {
+        using DbCommand probe = source.Select(_ => 0).CreateDbCommand();
+        if (probe is not LoomCommand)
+        {
+            throw new NotSupportedException(
+                "Only Loom can run an update once by its name. Nothing was applied. Call it inside if (db.Database.IsLoom()), and use a migration for another database."
+            );
+        }
+    }
 }

@@ -158,7 +158,7 @@ internal sealed class BurstTests
         await map.PutAsync(0, 0);
 
         int before = server.Calls;
-        await map.LoadAsync(Enumerable.Range(0, 3000), value => value);
+        await map.LoadAsync(Enumerable.Range(1, 2999), value => value);
 
         Assert.That(server.Calls - before, Is.AtMost(6));
         Assert.That(await map.CountAsync(), Is.EqualTo(3000));

@@ -8,7 +8,12 @@ namespace Loom.Core.Records;
 /// Runs one call of <c>LoadAsync</c>. It splits the records into transactions, and serializes the next batch while one
 /// is being sent. Only one is sent at a time, so the stored records are always the first ones of the source.
 /// </summary>
-internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer, CancellationToken ct)
+internal sealed class MapLoader<TKey, TValue>(
+    MapLayout<TKey, TValue> map,
+    Writer writer,
+    bool overwrites,
+    CancellationToken ct
+)
 {
     /// <summary>
     /// The maximum number of records in one transaction. It is small because all other writes of the cluster wait while
@@ -38,11 +43,14 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         catch (Exception error) when (stored > 0 && error is not OperationCanceledException)
         {
             // The error says that nothing was applied, which is true only of its own transaction.
+            string advice = overwrites
+                ? "load all records again, which replaces those"
+                : "load the rest, or load all again with overwrite: true";
             throw new OutcomeUnknownException(
                 (error as LoomException)?.Code ?? LoomErrorCode.InvalidRequest,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"The load of the map '{map.Name}' has stopped, and its first {stored:N0} records are stored. Correct what the inner exception names, and load all records again, which replaces those."
+                    $"The load of the map '{map.Name}' has stopped, and its first {stored:N0} records are stored. Correct what the inner exception names, and {advice}."
                 ),
                 error
             );
@@ -98,20 +106,37 @@ internal sealed class MapLoader<TKey, TValue>(MapLayout<TKey, TValue> map, Write
 
     private async ValueTask WriteAsync(LoomTransaction t, List<(string Id, NewRecord Next)> batch)
     {
-        // Each put reads its old record then. Through a client, this one request serves all those reads.
-        if (
+        if (!overwrites)
+        {
+            await RequireNewAsync(t, batch).ConfigureAwait(false);
+        }
+        else if (
             writer.Store is not ILoomLocalStore
             && !await MapWrites.AllowsBlindPutAsync(map, t.Reader).ConfigureAwait(false)
         )
         {
-            await t
-                .Reader.ForQuery()
-                .GetManyAsync(batch.Select(one => map.KeyOf(one.Id)), default, ct)
-                .ConfigureAwait(false);
+            // Each put reads its old record then. Through a client, this one request serves all those reads.
+            await ReadAsync(t, batch).ConfigureAwait(false);
         }
 
         batch.ForEach(one => t.Write(map, one.Id, one.Next, null));
     }
+
+    /// <summary>Throws if one of the records exists. The transaction then commits only while none does.</summary>
+    private async ValueTask RequireNewAsync(LoomTransaction t, List<(string Id, NewRecord Next)> batch)
+    {
+        KeyValue?[] found = await ReadAsync(t, batch).ConfigureAwait(false);
+        if (Array.Find(found, static record => record is not null) is { } existing)
+        {
+            throw new LoomException(
+                LoomErrorCode.RecordExists,
+                $"The load has met the record {KeyText.Show(KeyText.Of(existing.Key))}, which exists already. Nothing of its transaction was applied, and no record was replaced. Leave out the records that exist, or pass overwrite: true to replace them."
+            );
+        }
+    }
+
+    private ValueTask<KeyValue?[]> ReadAsync(LoomTransaction t, List<(string Id, NewRecord Next)> batch) =>
+        t.Reader.ForQuery().GetManyAsync(batch.Select(one => map.KeyOf(one.Id)), default, ct);
 
     private async Task SendAsync(List<(string Id, NewRecord Next)> batch)
     {

@@ -24,7 +24,7 @@ public sealed class LoomRemovedAttribute(params string[] names) : Attribute
 
     /// <summary>
     /// Whether each write of a record drops the stored values of these members. The default is false. To drop them from all records,
-    /// also call <c>UpdateInStepsAsync(record =&gt; record)</c>. A rollback then reads their defaults. History and backups still have them.
+    /// also call <c>UpdateInStepsAsync(record =&gt; record, LoomUpdate.Idempotent)</c>. A rollback then reads their defaults. History and backups still have them.
     /// </summary>
     public bool Erase { get; set; }
 

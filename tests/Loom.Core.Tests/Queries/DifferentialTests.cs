@@ -218,7 +218,7 @@ internal sealed class DifferentialTests
     )
     {
         DrawnQuery updated = new(draw, map, InKeyOrder(records), maySlice: false);
-        await updated.Loom.UpdateInStepsAsync(item => item with { Count = item.Count + 1 });
+        await updated.Loom.UpdateInStepsAsync(item => item with { Count = item.Count + 1 }, LoomUpdate.Idempotent);
         updated.Linq.ToList().ForEach(one => records[one.Key] = one.Value with { Count = one.Value.Count + 1 });
 
         DrawnQuery deleted = new(draw, map, InKeyOrder(records), maySlice: false);

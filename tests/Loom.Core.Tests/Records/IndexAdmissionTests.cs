@@ -38,13 +38,15 @@ internal sealed class IndexAdmissionTests
                 users.AddIndex("email", user => user.Email);
                 ByAge(users);
             },
-            Does.Contain("'age'").And.Contain("UpdateInStepsAsync(old => old)").And.Not.Contain("'email'")
+            Does.Contain("'age'")
+                .And.Contain("UpdateInStepsAsync(old => old, LoomUpdate.Idempotent)")
+                .And.Not.Contain("'email'")
         );
         Assert.That(IndexesOf(test.Store), Has.Length.EqualTo(isIndexNew ? 0 : 1), "no index is left behind");
 
         await using (Application updating = await StartAsync(test.StartProcess(), InMonths))
         {
-            await updating.Users.UpdateInStepsAsync(old => old);
+            await updating.Users.UpdateInStepsAsync(old => old, LoomUpdate.Idempotent);
         }
 
         await using Application next = await StartAsync(test.StartProcess(), (Action<Users>)InMonths + ByAge);

@@ -116,11 +116,12 @@ internal sealed class IndexedTypeChangeTests
         Assert.That(await twoDozen.KeysPassingOverAsync("count"), Is.EqualTo([1]));
         Assert.That(
             () => byCount.RebuildAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("await map.UpdateInStepsAsync(record => record)")
+            Refused(LoomErrorCode.IndexNotBuilt)
+                .And.Message.Contains("await map.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent)")
         );
         Assert.That(await twoDozen.KeysPassingOverAsync("count"), Is.EqualTo([1]));
 
-        await map.UpdateInStepsAsync(record => record);
+        await map.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent);
         await byCount.RebuildAsync();
         Assert.That(await twoDozen.KeysByIndexAsync("count"), Is.EqualTo([1]));
     }
@@ -137,10 +138,10 @@ internal sealed class IndexedTypeChangeTests
             () => between.UpdateAsync(1, old => old),
             Throws
                 .TypeOf<NotSupportedException>()
-                .With.Message.Contains("await map.UpdateInStepsAsync(record => record)")
+                .With.Message.Contains("await map.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent)")
         );
 
-        await Pieces(store).UpdateInStepsAsync(record => record);
+        await Pieces(store).UpdateInStepsAsync(record => record, LoomUpdate.Idempotent);
         LoomMap<int, Item> map = Pieces(store);
         await map.AddIndex("count", item => item.Count).RebuildAsync();
         Assert.That(await map.Where(item => item.Count == 24).KeysByIndexAsync("count"), Is.EqualTo([1]));

@@ -42,6 +42,56 @@ internal sealed class LoadTests
     }
 
     [Test]
+    public async Task A_load_replaces_a_record_only_when_it_is_told_to()
+    {
+        LoomMap<int, User> users = SuiteStore.Open().Map<int, User>("users");
+        await users.PutAsync(2, new User("mine", 2));
+
+        await Assert.ThatAsync(
+            () => users.LoadAsync(Users(4), user => user.Age),
+            Refused(LoomErrorCode.RecordExists).And.Message.Contains("overwrite: true")
+        );
+        await Assert.ThatAsync(
+            () => users.LoadAsync(Users(4).ToAsyncEnumerable(), user => user.Age),
+            Refused(LoomErrorCode.RecordExists)
+        );
+        Assert.That(await users.Select(user => user.Email).ToListAsync(), Is.EqualTo(["mine"]));
+
+        Assert.That(await users.LoadAsync(Users(4), user => user.Age, overwrite: true), Is.EqualTo(4));
+        Assert.That((await users.GetAsync(2))!.Email, Is.EqualTo("u2"));
+    }
+
+    [Test]
+    public async Task A_load_that_meets_a_record_says_how_many_are_stored_and_the_rest_can_follow()
+    {
+        LoomMap<int, int> numbers = SuiteStore.Open().Map<int, int>("numbers");
+        await numbers.PutAsync(1001, -1);
+
+        await Assert.ThatAsync(
+            () => numbers.LoadAsync(Enumerable.Range(0, 1003), number => number),
+            Throws
+                .TypeOf<OutcomeUnknownException>()
+                .With.Message.Contains("first 1,000 records are stored")
+                .And.Property(nameof(LoomException.Code))
+                .EqualTo(LoomErrorCode.RecordExists)
+        );
+
+        Assert.That(await numbers.LoadAsync([1000, 1002], number => number), Is.EqualTo(2));
+        Assert.That((await numbers.CountAsync(), await numbers.GetAsync(1001)), Is.EqualTo((1003, -1)));
+    }
+
+    [Test]
+    public async Task Of_concurrent_loads_of_one_key_only_one_is_applied()
+    {
+        LoomMap<int, int> numbers = SuiteStore.Open().Map<int, int>("numbers");
+        Task<long>[] loads = [.. Enumerable.Range(0, 8).Select(i => numbers.LoadAsync([i], _ => 1))];
+
+        await Assert.ThatAsync(() => Task.WhenAll(loads), Refused(LoomErrorCode.RecordExists));
+
+        Assert.That(loads.Where(load => load.IsCompletedSuccessfully), Is.EqualTo([loads[await numbers.GetAsync(1)]]));
+    }
+
+    [Test]
     public async Task Large_records_go_in_smaller_transactions()
     {
         ILoomStore store = SuiteStore.Open();
@@ -76,7 +126,7 @@ internal sealed class LoadTests
         );
         Assert.That(await users.CountAsync(), Is.EqualTo(1000));
 
-        Assert.That(await users.LoadAsync(Users(1501), user => user.Age), Is.EqualTo(1501));
+        Assert.That(await users.LoadAsync(Users(1501), user => user.Age, overwrite: true), Is.EqualTo(1501));
     }
 
     [Test]

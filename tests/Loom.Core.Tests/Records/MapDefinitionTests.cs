@@ -286,10 +286,11 @@ internal sealed class MapDefinitionTests
         LoomIndex byToken = map.AddIndex("token", user => user.Token);
         Assert.That(
             () => byToken.RebuildAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("await map.UpdateInStepsAsync(record => record)")
+            Refused(LoomErrorCode.IndexNotBuilt)
+                .And.Message.Contains("await map.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent)")
         );
 
-        await map.UpdateInStepsAsync(record => record);
+        await map.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent);
         await byToken.RebuildAsync();
         Guid token = (await map.GetAsync(1))!.Token;
         Assert.That(await map.Where(user => user.Token == token).KeysByIndexAsync("token"), Is.EqualTo(new[] { 1 }));

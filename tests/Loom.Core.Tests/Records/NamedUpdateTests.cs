@@ -161,7 +161,7 @@ internal sealed class NamedUpdateTests
         LoomMap<int, int> numbers = await NumbersAsync(cluster[follower], Count);
         cluster.CutDuringNextWrite(follower);
 
-        Task<long> update = numbers.UpdateInStepsAsync(old => old + 1, name);
+        Task<long> update = numbers.UpdateInStepsAsync(old => old + 1, name ?? LoomUpdate.Idempotent);
         await Wait.UntilAsync(() => cluster[cluster.Leader!].Map<int, int>("numbers").Get(0) == 1);
         await cluster.AdvanceAsync(TimeSpan.FromMinutes(1));
         cluster.Heal();
@@ -183,9 +183,27 @@ internal sealed class NamedUpdateTests
         Reports restore = new(_ => store.Replica.Machine.EndHistory("The cluster was restored"));
 
         await Assert.ThatAsync(
-            () => numbers.UpdateInStepsAsync(old => old + 1, name, restore),
+            () => numbers.UpdateInStepsAsync(old => old + 1, name ?? LoomUpdate.Idempotent, restore),
             ErrorCode.IsThrown(LoomErrorCode.NewEpoch)
         );
+    }
+
+    [Test]
+    public async Task No_overload_runs_without_a_name_and_only_an_idempotent_update_runs_again()
+    {
+        ILoomStore store = SuiteStore.Open();
+        LoomMap<int, int> numbers = await NumbersAsync(store, 2);
+        IEnumerable<bool> namesAreOptional =
+            from method in numbers.GetType().GetMethods()
+            where method.Name == nameof(numbers.UpdateInStepsAsync)
+            select method.GetParameters()[1].IsOptional;
+
+        Assert.That(namesAreOptional, Is.Not.Empty.And.All.False);
+        Assert.That(() => numbers.UpdateInStepsAsync(old => old + 1, name: null!), Throws.ArgumentNullException);
+        Assert.That(await numbers.UpdateInStepsAsync(_ => 7, LoomUpdate.Idempotent), Is.EqualTo(2));
+        await numbers.PutAsync(0, 0);
+        Assert.That(await numbers.UpdateInStepsAsync(_ => 7, LoomUpdate.Idempotent), Is.EqualTo(1));
+        Assert.That((await store.RangeAsync(KeyRange.Prefix("numbers/.updates/"))).KeyValues, Is.Empty);
     }
 
     [Test]

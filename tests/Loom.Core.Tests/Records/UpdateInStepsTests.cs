@@ -25,7 +25,11 @@ internal sealed class UpdateInStepsTests
             .OrderBy(item => item.Count)
             .Where(item => item.Count != 77)
             .Reverse()
-            .UpdateInStepsAsync(item => item with { Count = item.Count + 120 }, progress: new Reports(totals.Add));
+            .UpdateInStepsAsync(
+                item => item with { Count = item.Count + 120 },
+                LoomUpdate.Idempotent,
+                progress: new Reports(totals.Add)
+            );
 
         Assert.That(changed, Is.EqualTo(249));
         Assert.That(totals, Is.Ordered.And.Count.GreaterThan(1).And.Contains(changed));
@@ -43,7 +47,7 @@ internal sealed class UpdateInStepsTests
         using CancellationTokenSource stop = new();
 
         await Assert.ThatAsync(
-            () => numbers.UpdateInStepsAsync(Raise, cancellationToken: stop.Token),
+            () => numbers.UpdateInStepsAsync(Raise, LoomUpdate.Idempotent, cancellationToken: stop.Token),
             Throws.InstanceOf<OperationCanceledException>().With.Message.Contains("It has changed 1,000 records")
         );
 
@@ -71,8 +75,11 @@ internal sealed class UpdateInStepsTests
     {
         LoomMap<int, int> numbers = await NumbersAsync(SuiteStore.Open(), Count);
 
-        Assert.That(await numbers.KeysFrom(5, 1095).UpdateInStepsAsync((key, old) => old + key), Is.EqualTo(1090));
-        Assert.That(await numbers.KeysFrom(9, 5).UpdateInStepsAsync(old => old + 1), Is.Zero);
+        Assert.That(
+            await numbers.KeysFrom(5, 1095).UpdateInStepsAsync((key, old) => old + key, LoomUpdate.Idempotent),
+            Is.EqualTo(1090)
+        );
+        Assert.That(await numbers.KeysFrom(9, 5).UpdateInStepsAsync(old => old + 1, LoomUpdate.Idempotent), Is.Zero);
 
         Assert.That(
             await ValuesAsync(numbers),
@@ -113,20 +120,23 @@ internal sealed class UpdateInStepsTests
         int calls = 0;
 
         LoomQuery<int, Item> query = items.Where(item => item.Name == "old");
-        await query.UpdateInStepsAsync(item =>
-        {
-            if (calls++ == 0)
+        await query.UpdateInStepsAsync(
+            item =>
             {
-                Outside(() => other.UpdateAsync(1, old => old! with { Count = old.Count + 5 }));
-                Outside(() => other.DeleteAsync(2));
-                Outside(() => other.UpdateAsync(3, old => old! with { Name = "new" }));
-            }
+                if (calls++ == 0)
+                {
+                    Outside(() => other.UpdateAsync(1, old => old! with { Count = old.Count + 5 }));
+                    Outside(() => other.DeleteAsync(2));
+                    Outside(() => other.UpdateAsync(3, old => old! with { Name = "new" }));
+                }
 
-            return item with
-            {
-                Count = item.Count + 100,
-            };
-        });
+                return item with
+                {
+                    Count = item.Count + 100,
+                };
+            },
+            LoomUpdate.Idempotent
+        );
 
         Assert.That(
             await items.ToListAsync(),
@@ -150,7 +160,7 @@ internal sealed class UpdateInStepsTests
         ];
         await Wait.UntilAsync(async () => await numbers.GetAsync(30) > 31 && await numbers.GetAsync(7) > 8);
 
-        await numbers.UpdateInStepsAsync(old => old + 1_000_000);
+        await numbers.UpdateInStepsAsync(old => old + 1_000_000, LoomUpdate.Idempotent);
 
         await stop.CancelAsync();
         int[] writes = await Task.WhenAll(writers);
@@ -182,7 +192,10 @@ internal sealed class UpdateInStepsTests
         Revision untouched = await users.PutAsync(2, new User("bob", 30));
         LoomMap<int, Aged> narrow = test.Store.Map<int, Aged>("users");
 
-        Assert.That(await narrow.UpdateInStepsAsync(user => user.Age = Math.Max(user.Age, 18)), Is.EqualTo(1));
+        Assert.That(
+            await narrow.UpdateInStepsAsync(user => user.Age = Math.Max(user.Age, 18), LoomUpdate.Idempotent),
+            Is.EqualTo(1)
+        );
 
         Assert.That(await users.GetAsync(1), Is.EqualTo(new User("ann", 18, "kept")));
         Assert.That((await users.GetRecordAsync(2))!.Revision, Is.EqualTo(untouched));
@@ -197,8 +210,8 @@ internal sealed class UpdateInStepsTests
         await store.Map<int, User>("users").PutAsync(1, new User("ann", 1, "secret"));
         LoomMap<int, WithoutNotes> next = store.Map<int, WithoutNotes>("users");
 
-        Assert.That(await next.UpdateInStepsAsync(record => record), Is.EqualTo(1));
-        Assert.That(await next.UpdateInStepsAsync(record => record), Is.Zero);
+        Assert.That(await next.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent), Is.EqualTo(1));
+        Assert.That(await next.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent), Is.Zero);
 
         Assert.That(
             await store.GetAsync<string>(RecordKey("users", 1)),
@@ -215,12 +228,15 @@ internal sealed class UpdateInStepsTests
         next.SetVersion(2);
         next.ReadVersion(1, LoomSerializer.Json<int>(), dozens => 12 * dozens);
 
-        Assert.That(await next.UpdateInStepsAsync(record => record), Is.EqualTo(3));
-        Assert.That(await next.UpdateInStepsAsync(record => record), Is.Zero);
+        Assert.That(await next.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent), Is.EqualTo(3));
+        Assert.That(await next.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent), Is.Zero);
 
         Assert.That(await ValuesAsync(next), Is.EqualTo([0, 12, 24]));
         Assert.That(() => old.PutAsync(1, 1), Refused(LoomErrorCode.OutdatedMap));
-        Assert.That(() => old.UpdateInStepsAsync(number => number + 1), Refused(LoomErrorCode.OutdatedMap));
+        Assert.That(
+            () => old.UpdateInStepsAsync(number => number + 1, LoomUpdate.Idempotent),
+            Refused(LoomErrorCode.OutdatedMap)
+        );
     }
 
     [Test]
@@ -232,7 +248,11 @@ internal sealed class UpdateInStepsTests
         await texts.LoadAsync(Enumerable.Range(0, 40).Select(i => $"{i}"), int.Parse);
 
         await Assert.ThatAsync(
-            () => texts.UpdateInStepsAsync((key, text) => text + new string('x', key == 30 ? 100_000 : 10_000)),
+            () =>
+                texts.UpdateInStepsAsync(
+                    (key, text) => text + new string('x', key == 30 ? 100_000 : 10_000),
+                    LoomUpdate.Idempotent
+                ),
             ErrorCode.IsThrown(LoomErrorCode.RequestTooLarge).And.Message.Contains(RecordKey("texts", 30))
         );
 
@@ -249,7 +269,10 @@ internal sealed class UpdateInStepsTests
 
         OutcomeUnknownException stopped = (
             await Assert.ThrowsAsync<OutcomeUnknownException>(() =>
-                numbers.UpdateInStepsAsync(old => old == 1050 ? throw new FormatException("No price.") : old + 1)
+                numbers.UpdateInStepsAsync(
+                    old => old == 1050 ? throw new FormatException("No price.") : old + 1,
+                    LoomUpdate.Idempotent
+                )
             )
         )!;
 
@@ -260,7 +283,7 @@ internal sealed class UpdateInStepsTests
                 .And.Contain("No price")
                 .And.Contain($"changed 1,000 records, and passed all keys through '{999:d20}'")
         );
-        await numbers.UpdateInStepsAsync((key, old) => key <= 999 ? old : old + 1);
+        await numbers.UpdateInStepsAsync((key, old) => key <= 999 ? old : old + 1, LoomUpdate.Idempotent);
         Assert.That(await ValuesAsync(numbers), Is.EqualTo(Enumerable.Range(1, Count)));
     }
 
@@ -272,7 +295,11 @@ internal sealed class UpdateInStepsTests
         string record = RecordKey("people", 30);
 
         Assert.That(
-            () => people.Map.UpdateInStepsAsync((key, user) => key == 30 ? null! : user with { Age = 2 }),
+            () =>
+                people.Map.UpdateInStepsAsync(
+                    (key, user) => key == 30 ? null! : user with { Age = 2 },
+                    LoomUpdate.Idempotent
+                ),
             Refused(LoomErrorCode.InvalidRequest).And.Message.Contains(record).And.Message.Contains("returned null")
         );
 
@@ -280,14 +307,16 @@ internal sealed class UpdateInStepsTests
         LoomMap<int, User> next = store.Map<int, User>("people");
         next.AddIndex("notes", user => user.Notes);
         Assert.That(
-            () => next.Where((key, _) => key == 30).UpdateInStepsAsync(user => user with { Email = "u10" }),
+            () =>
+                next.Where((key, _) => key == 30)
+                    .UpdateInStepsAsync(user => user with { Email = "u10" }, LoomUpdate.Idempotent),
             Throws.TypeOf<UniqueViolationException>().With.Message.Contains(record)
         );
         Assert.That(await people.WithAge(1).CountAsync(), Is.EqualTo(5));
 
         await store.CorrectAsync("people", 30, """{"Email":"u30","Age":1,"Notes":7}""");
         Assert.That(
-            () => people.Map.UpdateInStepsAsync(user => user),
+            () => people.Map.UpdateInStepsAsync(user => user, LoomUpdate.Idempotent),
             Refused(LoomErrorCode.UnreadableRecord).And.Message.Contains(record)
         );
     }
@@ -301,7 +330,10 @@ internal sealed class UpdateInStepsTests
         Reports release = new(_ => Outside(() => store.DeleteAsync(KeyRange.Single(hold.FencingToken.Key))));
 
         await Assert.ThatAsync(
-            () => numbers.WithFence(hold.Fenced).UpdateInStepsAsync(old => old + 1, progress: release),
+            () =>
+                numbers
+                    .WithFence(hold.Fenced)
+                    .UpdateInStepsAsync(old => old + 1, LoomUpdate.Idempotent, progress: release),
             Throws.TypeOf<OutcomeUnknownException>().With.InnerException.TypeOf<FenceLostException>()
         );
 
@@ -315,18 +347,24 @@ internal sealed class UpdateInStepsTests
         LoomMap<int, int> numbers = await NumbersAsync(store, 1);
         Revision now = await store.ReadBarrierAsync();
 
-        Assert.That(() => numbers.AtRevision(now).UpdateInStepsAsync(old => old + 1), Throws.InvalidOperationException);
+        Assert.That(
+            () => numbers.AtRevision(now).UpdateInStepsAsync(old => old + 1, LoomUpdate.Idempotent),
+            Throws.InvalidOperationException
+        );
         Assert.That(() => numbers.UpdateInStepsAsync(old => old + 1, name: "a/b"), Throws.ArgumentException);
         Assert.That(
             () =>
-                numbers.UpdateInStepsAsync(old =>
-                {
-                    old++;
-                }),
+                numbers.UpdateInStepsAsync(
+                    old =>
+                    {
+                        old++;
+                    },
+                    LoomUpdate.Idempotent
+                ),
             Throws.ArgumentException
         );
         Assert.That(
-            () => store.CommitAsync(async _ => await numbers.UpdateInStepsAsync(old => old + 1)),
+            () => store.CommitAsync(async _ => await numbers.UpdateInStepsAsync(old => old + 1, LoomUpdate.Idempotent)),
             Throws.InvalidOperationException
         );
         Assert.That(await numbers.GetAsync(0), Is.Zero);
@@ -355,7 +393,7 @@ internal sealed class UpdateInStepsTests
             Refused(LoomErrorCode.RequestTooLarge).And.Message.Contains("UpdateInStepsAsync")
         );
 
-        await items.UpdateInStepsAsync(item => item with { Count = 299 });
+        await items.UpdateInStepsAsync(item => item with { Count = 299 }, LoomUpdate.Idempotent);
         Assert.That(await items.SumAsync(item => item.Count), Is.EqualTo(299 * 10_000));
     }
 
@@ -430,7 +468,10 @@ internal sealed class UpdateInStepsTests
 
         await posts
             .Where(post => post.Tags.Any(tag => tag >= 0))
-            .UpdateInStepsAsync(post => post with { Tags = [.. post.Tags, 500], Views = post.Views + 1 });
+            .UpdateInStepsAsync(
+                post => post with { Tags = [.. post.Tags, 500], Views = post.Views + 1 },
+                LoomUpdate.Idempotent
+            );
 
         Assert.That(
             await posts.Select(post => post.Views).ToListAsync(),

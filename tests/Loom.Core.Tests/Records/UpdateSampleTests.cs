@@ -21,7 +21,7 @@ internal sealed class UpdateSampleTests
         // sample: update-in-steps
         long changed = await products
             .Where(product => product.Price == 0)
-            .UpdateInStepsAsync(product => product with { Price = 299m });
+            .UpdateInStepsAsync(product => product with { Price = 299m }, name: "fill-price");
         Console.WriteLine($"{changed} products have got a price");
         // end
 

@@ -146,7 +146,7 @@ internal sealed class ReleaseCheckTests : IAsyncDisposable
         );
 
         await CheckAsync(InCents());
-        await InCents().UpdateInStepsAsync(old => old);
+        await InCents().UpdateInStepsAsync(old => old, LoomUpdate.Idempotent);
         await SaveAsync();
         await LoomTestStore.CheckShapesAsync(
             shapesFile,

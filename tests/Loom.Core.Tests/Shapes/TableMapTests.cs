@@ -33,7 +33,7 @@ internal sealed class TableMapTests
             () => map.UpdateAsync(1, _ => null),
             () => map.DeleteAsync(1),
             () => map.LoadAsync([new Named("Cy")], _ => 3),
-            () => map.UpdateInStepsAsync(one => one with { Name = "Cy" }),
+            () => map.UpdateInStepsAsync(one => one with { Name = "Cy" }, LoomUpdate.Idempotent),
             () => map.UpdateInStepsAsync(one => one with { Name = "Cy" }, name: "rename"),
             () => map.Where(one => one.Name == "Ann").ExecuteDeleteAsync(),
             () => map.DeleteInStepsAsync(),

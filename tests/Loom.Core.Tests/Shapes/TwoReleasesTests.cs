@@ -26,7 +26,8 @@ internal sealed class TwoReleasesTests
                 t.Put(map, 2, new("Bob"));
                 t.Put(map, 1, new("Anne"));
             }),
-        ["load"] = (_, map) => map.LoadAsync([new Named("Bob"), new("Anne")], one => one.Name == "Bob" ? 2 : 1),
+        ["load"] = (_, map) =>
+            map.LoadAsync([new Named("Bob"), new("Anne")], one => one.Name == "Bob" ? 2 : 1, overwrite: true),
     };
 
     private static IEnumerable<string> Ways => Puts.Keys;

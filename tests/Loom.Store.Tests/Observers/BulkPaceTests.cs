@@ -67,13 +67,13 @@ internal sealed class BulkPaceTests
         Task[] bulk =
         [
             loaded.LoadAsync(Items(Records), item => item.Id),
-            updated.UpdateInStepsAsync(item => item with { Count = 1 }),
+            updated.UpdateInStepsAsync(item => item with { Count = 1 }, LoomUpdate.Idempotent),
             deleted.Where(item => item.Count == 0).DeleteInStepsAsync(),
             store.DeleteInStepsAsync(KeyRange.Prefix($"{origin}-cleared/")),
             BuildIndexAsync(store, $"{origin}-indexed"),
         ];
         LoomMap<int, Item> small = await FillAsync(store, $"{origin}-small", 10);
-        await small.UpdateInStepsAsync(item => item with { Count = 1 });
+        await small.UpdateInStepsAsync(item => item with { Count = 1 }, LoomUpdate.Idempotent);
         await BuildIndexAsync(store, $"{origin}-small");
         await small.Where(item => item.Count == 1).DeleteInStepsAsync();
         await Wait.UntilAsync(async () => await loaded.CountAsync() > 0);

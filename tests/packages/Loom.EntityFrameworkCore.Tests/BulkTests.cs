@@ -62,7 +62,7 @@ public sealed class BulkTests : ShopTests
         Assert.That(
             await db
                 .Products.Where(one => one.Name.CompareTo("0") > 0)
-                .ExecuteUpdateInStepsAsync(set =>
+                .ExecuteUpdateInStepsAsync(LoomUpdate.Idempotent, set =>
                     set.SetProperty(one => one.Name, one => "9" + one.Name + text)
                         .SetProperty(one => one.Stock, one => one.Stock + 1)
                 ),

@@ -83,7 +83,7 @@ public sealed class LargeTableTests
         await using Db updates = Open();
         await updates
             .Notes.Where(one => one.Rank == 2)
-            .ExecuteUpdateInStepsAsync(set => set.SetProperty(one => one.Price, 5));
+            .ExecuteUpdateInStepsAsync(LoomUpdate.Idempotent, set => set.SetProperty(one => one.Price, 5));
         ILookup<int, Note> byOwner = notes.ToLookup(one => one.OwnerId);
         owners.ForEach(one => one.Notes = [.. byOwner[one.Id]]);
         foreach (Note note in notes)
@@ -152,7 +152,9 @@ public sealed class LargeTableTests
             {
                 await other
                     .Notes.Where(one => one.Rank == 0)
-                    .ExecuteUpdateInStepsAsync(set => set.SetProperty(one => one.Edits, one => one.Edits + 1));
+                    .ExecuteUpdateInStepsAsync(LoomUpdate.Idempotent, set =>
+                        set.SetProperty(one => one.Edits, one => one.Edits + 1)
+                    );
             }
 
             Assert.That(note.Edits, Is.Zero);

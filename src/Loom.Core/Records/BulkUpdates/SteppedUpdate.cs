@@ -6,7 +6,7 @@ namespace Loom.Core.Records;
 /// <summary>Runs one call of <c>UpdateInStepsAsync</c>: it commits step after step, until the update is done.</summary>
 /// <remarks>
 /// Each record is changed once, because the steps follow the order of the keys, and no step is applied twice. Without a
-/// name, a step whose outcome is unknown therefore ends the call. With a name, the stored state tells whether that step
+/// name (<see cref="LoomUpdate.Idempotent"/>), a step whose outcome is unknown therefore ends the call. With a name, the stored state tells whether that step
 /// was applied (<see cref="NamedUpdate"/>), so the call goes on.
 /// </remarks>
 internal sealed class SteppedUpdate<TKey, TValue>

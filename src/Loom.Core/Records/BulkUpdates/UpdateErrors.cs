@@ -91,7 +91,7 @@ internal static class UpdateErrors
     )
     {
         string advice = name is null
-            ? "A new call starts again at the first record, so let its function leave a changed record as it is."
+            ? "Call it again, which starts at the first record."
             : "A call with the same name goes on from there.";
         string text = string.Create(
             CultureInfo.InvariantCulture,
@@ -108,7 +108,7 @@ internal static class UpdateErrors
         }
 
         return isUnknown
-            ? "Up to 1,000 further records may be changed too. A new call starts again at the first record, so let its function leave a changed record as it is. An update with a name goes on by itself after such an error."
-            : "Correct the cause. A new call starts again at the first record. If the function must not change a record twice, pass one that also gets the key, and return the values through that key as they are.";
+            ? "Up to 1,000 further records may be changed too. Call it again, which starts at the first record."
+            : "Correct the cause and call it again, which starts at the first record.";
     }
 }

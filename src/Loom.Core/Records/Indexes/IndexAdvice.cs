@@ -7,7 +7,7 @@ internal static class IndexAdvice
 {
     /// <summary>The advice for records that do not store an indexed value. The release that it asks for is never refused.</summary>
     public const string UpdateFirst =
-        "First deploy a release without this AddIndex and without KeepWritingVersion, which stores the value in each record: await map.UpdateInStepsAsync(old => old). Add the index in the release after that.";
+        "First deploy a release without this AddIndex and without KeepWritingVersion, which stores the value in each record: await map.UpdateInStepsAsync(old => old, LoomUpdate.Idempotent). Add the index in the release after that.";
 
     private const string DropUnused =
         "Find those that no application needs with `loom map indexes`, drop them with `loom map drop-index` or DropIndexAsync, and start again.";

@@ -13,7 +13,7 @@ internal static class IndexErrors
     private const int RecordsInGroup = 5;
 
     /// <summary>The call that stores in each record what the application reads from it. It is safe to repeat, so it has no name.</summary>
-    private const string Rewrite = "await map.UpdateInStepsAsync(record => record)";
+    private const string Rewrite = "await map.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent)";
 
     public static UniqueViolationException Taken(MapIndexes map, StoredIndex index, string id, string owner) =>
         Violation(

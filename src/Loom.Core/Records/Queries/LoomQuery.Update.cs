@@ -27,7 +27,8 @@ public partial class LoomQuery<TKey, TValue>
     /// Makes the update run once for this map, however many servers call it. Loom stores the position with each step, so
     /// a call goes on where an earlier one has stopped. All callers return when the update is done, and later calls
     /// return at once. Such a call also waits through an outage of the cluster, until it is cancelled. A name has up to
-    /// 100 characters and no slash. By default nothing is stored, and each call starts at the first record.
+    /// 100 characters and no slash. If the function is safe to apply twice to a record, you can pass
+    /// <see cref="LoomUpdate.Idempotent"/> instead. Then nothing is stored, and each call starts at the first record.
     /// </param>
     /// <param name="progress">Gets the number of records that are changed so far, after each step.</param>
     /// <param name="cancellationToken">Stops this call. What is changed by then stays changed.</param>
@@ -49,7 +50,7 @@ public partial class LoomQuery<TKey, TValue>
     [OverloadResolutionPriority(2)]
     public Task<long> UpdateInStepsAsync(
         Func<TValue, TValue> update,
-        string? name = null,
+        string name,
         IProgress<long>? progress = null,
         CancellationToken cancellationToken = default
     )
@@ -62,13 +63,15 @@ public partial class LoomQuery<TKey, TValue>
     /// <inheritdoc cref="UpdateInStepsAsync(Func{TValue, TValue}, string, IProgress{long}, CancellationToken)"/>
     public Task<long> UpdateInStepsAsync(
         Func<TKey, TValue, TValue> update,
-        string? name = null,
+        string name,
         IProgress<long>? progress = null,
         CancellationToken cancellationToken = default
     )
     {
         ArgumentNullException.ThrowIfNull(update);
-        return new SteppedUpdate<TKey, TValue>(Model, update, name, progress).RunAsync(cancellationToken);
+        ArgumentNullException.ThrowIfNull(name);
+        string? storedName = name == LoomUpdate.Idempotent ? null : name;
+        return new SteppedUpdate<TKey, TValue>(Model, update, storedName, progress).RunAsync(cancellationToken);
     }
 
     /// <summary>
@@ -78,7 +81,7 @@ public partial class LoomQuery<TKey, TValue>
     /// <inheritdoc cref="UpdateInStepsAsync(Func{TValue, TValue}, string, IProgress{long}, CancellationToken)"/>
     public Task<long> UpdateInStepsAsync(
         Action<TValue> update,
-        string? name = null,
+        string name,
         IProgress<long>? progress = null,
         CancellationToken cancellationToken = default
     )
@@ -108,7 +111,7 @@ public partial class LoomQuery<TKey, TValue>
     [OverloadResolutionPriority(1)]
     public Task<long> UpdateInStepsAsync(
         Func<TValue, Task> update,
-        string? name = null,
+        string name,
         IProgress<long>? progress = null,
         CancellationToken cancellationToken = default
     ) => throw new NotSupportedException(UpdateErrors.AsyncFunction);
