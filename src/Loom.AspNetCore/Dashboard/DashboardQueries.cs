@@ -14,6 +14,18 @@ internal static class DashboardQueries
     /// <summary>Returns one page of the records that meet <c>where</c>, sorted by <c>order</c>. It starts behind the cursor <c>from</c>.</summary>
     public static async Task<JsonObject> FindAsync(DashboardCall call)
     {
+        try
+        {
+            return await SearchAsync(call);
+        }
+        catch (ArithmeticException failure)
+        {
+            throw new DashboardRefusal(StatusCodes.Status400BadRequest, $"Cannot search. {failure.Message}");
+        }
+    }
+
+    private static async Task<JsonObject> SearchAsync(DashboardCall call)
+    {
         MapKeys map = MapSearch.OfRecord(call.Bytes("prefix"))
             ?? throw DashboardRefusal.Wrong("The prefix names no map.");
         WrittenQuery written = Parse(

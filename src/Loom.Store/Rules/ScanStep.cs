@@ -97,7 +97,10 @@ internal sealed class ScanStep
             }
         }
 
-        ScanResponse response = new(new(range, last), read, scan.Matched, scan.Skipped, [.. scan.Groups?.States ?? []]);
+        ScanResponse response = new(new(range, last), read, scan.Matched, scan.Skipped, [.. scan.Groups?.States ?? []])
+        {
+            ChecksArithmetic = request.MayFail(),
+        };
         state.Hold(Bytes);
         List<KeyValue> pairs = [response.ToPair(), .. scan.Rows.Unsorted.Select(row => row.Record!), .. returned];
         return new()
@@ -162,13 +165,14 @@ internal sealed class ScanStep
         isRangeDone = scan.IsRangeDone;
     }
 
-    /// <summary>Returns whether the record matches, or null if its stored bytes cannot tell.</summary>
+    /// <summary>Returns whether the record matches, or null if its stored bytes cannot tell, or its arithmetic fails.</summary>
     private bool? TryEvaluate()
     {
         try
         {
             bool matches = scan.Evaluate();
-            return evaluator.NeedsApplication ? null : matches;
+            bool fails = matches && scan.Failure != ArithmeticFailure.None;
+            return evaluator.NeedsApplication || fails ? null : matches;
         }
         catch (Exception misfit) when (Evaluator.IsCausedByInput(misfit))
         {

@@ -109,7 +109,6 @@ internal sealed class TranslationTests
             }
         );
 
-        Assert.That(await map.Where(o => 4 / o.Count > 0).KeysAsync(), Is.EqualTo(new[] { 1 }));
         Assert.That(
             await map.Where(o => o.Name!.Contains('a') && o.Address!.City == "Oslo" && o.Tags[0] == "x").KeysAsync(),
             Is.EqualTo(new[] { 1 })

@@ -11,6 +11,7 @@ internal sealed class QueryScan
     private readonly RowOrder order;
     private readonly Evaluator evaluator;
     private readonly Scalar[] sortValues;
+    private readonly Term[] conditions;
 
     /// <param name="request">The query.</param>
     /// <param name="evaluator">Has the present record.</param>
@@ -21,6 +22,12 @@ internal sealed class QueryScan
         this.evaluator = evaluator;
         order = request.Order;
         sortValues = new Scalar[order.Keys.Length];
+        conditions = request.Filter switch
+        {
+            null => [],
+            { Kind: TermKind.And } all => all.Operands,
+            var only => [only],
+        };
         Rows = new(order, request.Limit, maxBytes);
         Groups = request.Grouping is null ? null : new(request.Grouping, order);
         MaySkip = request.Ranges.Length == 1;
@@ -45,6 +52,15 @@ internal sealed class QueryScan
     /// <summary>Whether no record that follows the last added one in its range can be among the results.</summary>
     public bool IsRangeDone { get; private set; }
 
+    /// <summary>Why C# would throw for the record that has just passed <see cref="Evaluate"/>.</summary>
+    public ArithmeticFailure Failure { get; private set; }
+
+    /// <summary>
+    /// Whether the query must throw now. Otherwise a record whose filter fails is a row, which throws only if the query gets
+    /// that far. No place is known for a record whose sort key may fail.
+    /// </summary>
+    public bool HasFailed => Failure != ArithmeticFailure.None && (Groups is not null || order.MayFail());
+
     public long Bytes => Rows.Bytes + (Groups?.Bytes ?? 0);
 
     private bool ArrivesInOrder => request.SortedKeys > order.Keys.Length;
@@ -58,7 +74,7 @@ internal sealed class QueryScan
     public bool Evaluate()
     {
         IsRangeDone = false;
-        if (request.Filter is { } filter && !evaluator.Holds(filter))
+        if (!PassesFilter())
         {
             return false;
         }
@@ -75,6 +91,7 @@ internal sealed class QueryScan
         }
 
         Groups?.Evaluate(evaluator, ref room);
+        TakeFailure();
         return true;
     }
 
@@ -117,7 +134,10 @@ internal sealed class QueryScan
             new(Array.ConvertAll(sortValues, static one => one.Detach()), id.ToArray()),
             record,
             evaluator.Columns
-        );
+        )
+        {
+            Failure = Failure,
+        };
         Rows.Add(row);
         IsRangeDone = ArrivesInOrder && Rows.Bound is { } bound && order.Compare(row.Place, bound) >= 0;
     }
@@ -127,6 +147,33 @@ internal sealed class QueryScan
     {
         Skipped += Rows.Count + rows;
         Rows.Drop(rows);
+    }
+
+    /// <summary>
+    /// Returns false if one of the conditions is false without a failure. Their order does not count, because an index may
+    /// rule a record out by any of them.
+    /// </summary>
+    private bool PassesFilter()
+    {
+        Failure = ArithmeticFailure.None;
+        evaluator.Failure = ArithmeticFailure.None;
+        foreach (Term condition in conditions)
+        {
+            if (!evaluator.Holds(condition) && evaluator.Failure == ArithmeticFailure.None)
+            {
+                return false;
+            }
+
+            TakeFailure();
+        }
+
+        return true;
+    }
+
+    private void TakeFailure()
+    {
+        Failure = Failure == ArithmeticFailure.None ? evaluator.Failure : Failure;
+        evaluator.Failure = ArithmeticFailure.None;
     }
 
     /// <summary>Returns whether the present record, and so all that follow it in its range, come behind a place.</summary>

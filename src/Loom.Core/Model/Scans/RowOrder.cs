@@ -17,6 +17,9 @@ internal sealed record Row(RowPlace Place, KeyValue? Record, Scalar[] Columns)
     /// <summary>About the memory that a row takes beside its record and its texts.</summary>
     public const int OverheadBytes = 384;
 
+    /// <summary>Why the filter has no answer for this row. The query throws if it gets as far as this row.</summary>
+    public ArithmeticFailure Failure { get; init; }
+
     public long Bytes { get; } =
         OverheadBytes
         + BytesOf(Place.Values)
@@ -43,6 +46,9 @@ internal sealed record RowOrder(SortKey[] Keys, bool IsIdDescending = false) : I
 {
     /// <summary>The order of the records' keys.</summary>
     public static RowOrder OfKeys { get; } = new([]);
+
+    /// <summary>Returns whether the arithmetic of a sort key can fail.</summary>
+    public bool MayFail() => Array.Exists(Keys, static key => FailingTerms.MayFail(key.Term));
 
     public RowOrder Reversed() =>
         new(Array.ConvertAll(Keys, key => key with { IsDescending = !key.IsDescending }), !IsIdDescending);

@@ -85,6 +85,12 @@ internal sealed record ScanRequest(ScanRange[] Ranges, RowOrder Order)
         }
     }
 
+    /// <summary>Returns whether the arithmetic of one of the terms can fail.</summary>
+    public bool MayFail() =>
+        FailingTerms.MayFail(Filter)
+        || Order.MayFail()
+        || Grouping?.Keys.Concat(Grouping.Aggregates).Any(FailingTerms.MayFail) == true;
+
     public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, ScanJson.Default.ScanRequest);
 
     /// <summary>Returns whether the request has all that a scan needs, and reads nothing outside of this range.</summary>

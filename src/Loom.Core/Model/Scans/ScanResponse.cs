@@ -20,6 +20,12 @@ internal sealed record ScanResponse(
     GroupState[] Groups
 )
 {
+    /// <summary>
+    /// Whether the request has arithmetic that can fail, and the step has returned each record on which it does. A server of
+    /// version 0.9 computes on with null instead, and never sets this.
+    /// </summary>
+    public bool ChecksArithmetic { get; init; }
+
     public static ScanResponse Read(RangeResult step) =>
         JsonSerializer.Deserialize(step.KeyValues[0].Value.Span, ScanJson.Default.ScanResponse)!;
 

@@ -4,8 +4,7 @@ namespace Loom.Core.Model;
 
 /// <summary>Computes the operators and casts of numbers as C# does. Where C# would throw, the result is null.</summary>
 /// <remarks>
-/// An error would depend on which records a query happens to read, and so on its index. With null, a record whose divisor
-/// is 0 just fails each comparison.
+/// An index stores that null, so that it refuses no write. A query fails instead (<see cref="Evaluator.Failure"/>).
 /// </remarks>
 internal static class Arithmetic
 {
@@ -56,7 +55,26 @@ internal static class Arithmetic
         }
     }
 
-    private static bool Divides(Term term) => term.Kind is TermKind.Divide or TermKind.Remainder;
+    public static bool Divides(Term term) => term.Kind is TermKind.Divide or TermKind.Remainder;
+
+    /// <summary>Returns why C# would throw for an operator, given its operands, which are not null, and its result.</summary>
+    public static ArithmeticFailure FailureOf(Term term, in Scalar left, in Scalar right, in Scalar result)
+    {
+        if (result.IsNull)
+        {
+            bool isByZero =
+                Divides(term) && (right.Kind == ScalarKind.Integer ? right.Integer == 0 : right.Decimal == 0);
+            return isByZero ? ArithmeticFailure.DivideByZero : ArithmeticFailure.Overflow;
+        }
+
+        // .NET throws for the least integer and -1 even in an unchecked context.
+        bool wraps =
+            Divides(term)
+            && right.Kind == ScalarKind.Integer
+            && right.Integer == -1
+            && Wrapped(term, -left.Integer).Integer != -left.Integer;
+        return wraps ? ArithmeticFailure.Overflow : ArithmeticFailure.None;
+    }
 
     private static Scalar OfIntegers(Term term, Int128 left, Int128 right) =>
         term.Kind switch

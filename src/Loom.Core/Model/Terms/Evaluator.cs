@@ -52,6 +52,9 @@ internal sealed partial class Evaluator
     /// </summary>
     public bool NeedsApplication { get; set; }
 
+    /// <summary>The first failure of arithmetic since this was last reset. Only queries look at it, and it changes no result.</summary>
+    public ArithmeticFailure Failure { get; set; }
+
     /// <summary>Whether the default of a missing member was used since this was last set to false.</summary>
     public bool HasUsedDefault { get; set; }
 
@@ -188,7 +191,7 @@ internal sealed partial class Evaluator
             TermKind.StartsWith => Scalar.Of(left.Bytes.StartsWith(right.Bytes)),
             TermKind.EndsWith => Scalar.Of(left.Bytes.EndsWith(right.Bytes)),
             TermKind.IndexOf => TextFunctions.IndexOf(left, Sought(right, left)),
-            _ => Arithmetic.Apply(term, left, right, Charge),
+            _ => Compute(term, left, right),
         };
 
     private Scalar Apply(Term term, in Scalar first, in Scalar second, in Scalar third) =>
@@ -200,7 +203,28 @@ internal sealed partial class Evaluator
                 Sought(Charged(second), first),
                 third
             )
-        : TimeFunctions.NewDate(term, first.Integer, second.Integer, third.Integer);
+        : OverflowIfNull(TimeFunctions.NewDate(term, first.Integer, second.Integer, third.Integer));
+
+    private Scalar Compute(Term term, in Scalar left, in Scalar right)
+    {
+        Scalar result = Arithmetic.Apply(term, left, right, Charge);
+        if (Failure == ArithmeticFailure.None)
+        {
+            Failure = Arithmetic.FailureOf(term, left, right, result);
+        }
+
+        return result;
+    }
+
+    private Scalar OverflowIfNull(in Scalar result)
+    {
+        if (result.IsNull && Failure == ArithmeticFailure.None)
+        {
+            Failure = ArithmeticFailure.Overflow;
+        }
+
+        return result;
+    }
 
     private bool HasOperand(Term[] conditions, bool thatHolds)
     {
@@ -254,7 +278,7 @@ internal sealed partial class Evaluator
             TermKind.Upper => TextFunctions.ToUpper(AsText(operand)),
             TermKind.Trim => TextFunctions.Trim(Charged(operand)),
             TermKind.TimePart => TimeFunctions.PartOf(term.Name!, operand),
-            TermKind.Convert => Arithmetic.Convert(term, operand, Charge),
+            TermKind.Convert => OverflowIfNull(Arithmetic.Convert(term, operand, Charge)),
             _ => Scalar.Of(!operand.IsTrue),
         };
 

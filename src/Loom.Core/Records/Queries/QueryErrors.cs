@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Core.Model;
 using Loom.Core.Values;
 
 namespace Loom.Core.Records;
@@ -89,6 +90,19 @@ internal static class QueryErrors
         new(
             $"A result of the type {TypeFacts.NameOf(type)} has no value, because the query has no records or a stored value is null. If that can happen, cast the value in the lambda to {TypeFacts.NameOf(type)}?."
         );
+
+    /// <summary>Creates the exception that C# would throw for the arithmetic of a record, or of a group if that is null.</summary>
+    public static ArithmeticException Failed(ArithmeticFailure failure, KeyValue? record)
+    {
+        string subject = record is null ? "one of its groups" : $"the record {KeyText.Show(KeyText.Of(record.Key))}";
+        return failure == ArithmeticFailure.DivideByZero
+            ? new DivideByZeroException(
+                $"A query divides by zero for {subject}, so it has no answer. Add a condition that the divisor is not 0."
+            )
+            : new OverflowException(
+                $"A query computes a number or a date that is out of range for {subject}, so it has no answer. Cast the operands to a wider type, or add a condition that leaves such values out."
+            );
+    }
 
     public static LoomException UnknownEnumName(Type type, string name) =>
         new(

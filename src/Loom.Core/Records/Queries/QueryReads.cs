@@ -73,25 +73,21 @@ internal sealed class QueryReads(QuerySource source)
             Grouping = query.Grouping,
             KnownTypes = query.Grouping is null ? null : query.KnownTypes,
             Version = Map.Version,
-            Skip = query.Skip,
+
+            // A skipped row whose filter fails must still reach the caller.
+            Skip = FailingTerms.MayFail(query.Filter) ? 0 : query.Skip,
             Limit = query.Skip + (query.Take ?? long.MaxValue / 2),
             After = query.After,
             SortedKeys = plan.SortedKeys,
             HasRepeats = plan.HasRepeats,
         };
         RecordFeed feed = new(source.Map, query);
-        QueryScan scan = new(request, feed.Evaluator, MaxBytes);
-        RanInStore = Reader.Transaction is null && !feed.NeedsAllRecords;
-        if (RanInStore)
-        {
-            await ScanInStoreAsync(request, plan, feed, scan, ct).ConfigureAwait(false);
-        }
-        else
-        {
-            await ScanHereAsync(request, plan, feed, scan, ct).ConfigureAwait(false);
-        }
-
-        return scan;
+        QueryScan? inStore =
+            Reader.Transaction is null && !feed.NeedsAllRecords
+                ? await ScanInStoreAsync(request, plan, feed, ct).ConfigureAwait(false)
+                : null;
+        RanInStore = inStore is not null;
+        return inStore ?? await ScanHereAsync(request, plan, feed, ct).ConfigureAwait(false);
     }
 
     /// <summary>Returns the request for the next step, which need not return what the caller has already.</summary>
@@ -108,16 +104,18 @@ internal sealed class QueryReads(QuerySource source)
         };
     }
 
-    private async ValueTask ScanInStoreAsync(
+    /// <returns>The scan, or null if a server of version 0.9 might hide a failure of its arithmetic.</returns>
+    private async ValueTask<QueryScan?> ScanInStoreAsync(
         ScanRequest first,
         QueryPlan plan,
         RecordFeed feed,
-        QueryScan scan,
         CancellationToken ct
     )
     {
         // A step returns its records in no particular order, so only the store can tell which rows to skip.
-        scan.MaySkip = false;
+        QueryScan scan = new(first, feed.Evaluator, MaxBytes) { MaySkip = false };
+        long matchedBefore = RecordsMatched;
+        bool mayFail = first.MayFail();
         ScanRequest request = first;
         while (true)
         {
@@ -137,10 +135,16 @@ internal sealed class QueryReads(QuerySource source)
             NoteRead(step.Revision);
             ScanResponse response = ScanResponse.Read(step);
             await Reader.CheckShapeAsync(Map.Shape, response.RecordsRead > 0, ct).ConfigureAwait(false);
+            if (mayFail && !response.ChecksArithmetic)
+            {
+                RecordsMatched = matchedBefore;
+                return null;
+            }
+
             bool isRangeDone = Merge(step, response, plan, feed, scan);
             if (response.Next.Range == first.Ranges.Length || (isRangeDone && first.Ranges.Length == 1))
             {
-                return;
+                return scan;
             }
 
             request = Next(first, scan, response.Next) with { IsLong = Stopwatch.GetElapsedTime(start) > LongTime };
@@ -174,14 +178,15 @@ internal sealed class QueryReads(QuerySource source)
         return isRangeDone;
     }
 
-    private async ValueTask ScanHereAsync(
+    private async ValueTask<QueryScan> ScanHereAsync(
         ScanRequest request,
         QueryPlan plan,
         RecordFeed feed,
-        QueryScan scan,
         CancellationToken ct
     )
     {
+        QueryScan scan = new(request, feed.Evaluator, MaxBytes);
+
         // A transaction conflicts with a write to any key that it has read, so it starts with no more than it may need.
         long firstPage = plan.SortedKeys > 0 ? Math.Min(request.Limit + 1, FirstPage) : FirstPage;
         foreach (ScanRange range in plan.Ranges)
@@ -215,6 +220,7 @@ internal sealed class QueryReads(QuerySource source)
         }
 
         RecordsMatched += scan.Matched;
+        return scan;
     }
 
     private bool IsFirstEntry(QueryPlan plan, ReadOnlyMemory<byte> position, KeyValue record)

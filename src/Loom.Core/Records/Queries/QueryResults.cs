@@ -31,7 +31,10 @@ internal static class QueryResults
     {
         StoreQuery query = new QueryTranslation(model, returnsRows: false).Query.Limited(1);
         using QueryRun run = new(model.Source);
-        query = query.Skip == 0 ? query with { Order = RowOrder.OfKeys, IsUnordered = true } : query;
+
+        // If the filter can fail, it matters which row comes first.
+        bool takesAnyRow = !FailingTerms.MayFail(query.Filter);
+        query = query.Skip == 0 ? query with { Order = RowOrder.OfKeys, IsUnordered = takesAnyRow } : query;
         return await run.RowsAsync(query, mayStopEarly: false, ct).AnyAsync(ct).ConfigureAwait(false);
     }
 
@@ -53,7 +56,11 @@ internal static class QueryResults
         QueryTranslation translation = new(model, returnsRows: false, value);
         Term term = translation.Value!;
         StoreQuery query = translation.Query;
-        if (kind is TermKind.Min or TermKind.Max && query is { IsSliced: false, Groups: null })
+        if (
+            kind is TermKind.Min or TermKind.Max
+            && query is { IsSliced: false, Groups: null }
+            && !FailingTerms.MayFail(query.Filter)
+        )
         {
             // As the first row of a sort, the value can come from an index.
             Term filter = Logic.And(query.Filter ?? Term.True, Logic.Not(Logic.IsNull(term)));

@@ -43,6 +43,8 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
     /// <summary>How many rows were returned or skipped. For a count, a total or groups, the records that went into them.</summary>
     public long RowsUsed { get; private set; }
 
+    private FailureSearch Failures => field ??= new(source, choice, Reads);
+
     /// <summary>Streams the rows of a query.</summary>
     /// <param name="query">The query.</param>
     /// <param name="mayStopEarly">Whether the caller may want only the first few, although the query has no limit.</param>
@@ -66,10 +68,18 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
             List<Row> rows = scan.Rows.ToSortedList();
             int skipped = (int)Math.Min(query.Skip - scan.Skipped, rows.Count);
             RowsUsed += groups is null ? scan.Skipped + rows.Count : 0;
-            for (int i = skipped; i < rows.Count; i++)
+            for (int i = 0; i < rows.Count; i++)
             {
                 ct.ThrowIfCancellationRequested();
-                yield return rows[i];
+                if (rows[i].Failure != ArithmeticFailure.None)
+                {
+                    throw QueryErrors.Failed(rows[i].Failure, rows[i].Record);
+                }
+
+                if (i >= skipped)
+                {
+                    yield return rows[i];
+                }
             }
 
             if (scan.Rows.Bound is not { } last)
@@ -191,7 +201,17 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
     private static void AddGroup(QueryScan scan, Evaluator evaluator, byte[] id, Scalar[] columns)
     {
         evaluator.Columns = columns;
-        if (scan.Evaluate() && scan.Offer(id))
+        if (!scan.Evaluate())
+        {
+            return;
+        }
+
+        if (scan.HasFailed)
+        {
+            throw QueryErrors.Failed(scan.Failure, record: null);
+        }
+
+        if (scan.Offer(id))
         {
             scan.Keep(id, record: null);
         }
@@ -260,7 +280,10 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
                     SlowQueryCheck.RequireIndex(source, query, plan);
                 }
 
-                return await read(query, plan).ConfigureAwait(false);
+                if (await Failures.AdmitsAsync(query, plan, ct).ConfigureAwait(false))
+                {
+                    return await read(query, plan).ConfigureAwait(false);
+                }
             }
             catch (LoomException error) when (plan?.Index is { } index && PlanChoice.IsOfIndex(error))
             {

@@ -60,7 +60,7 @@ internal sealed class QueryTranslation
         if (model.Groups is not null)
         {
             List<ParameterExpression> columns = [.. Columns];
-            Func<object?[], object?> ofColumns = Lambdas.Interpret(element!, columns);
+            Func<object?[], object?> ofColumns = Lambdas.Interpret(new NullPropagation().Visit(element)!, columns);
             bool[] isUsed = [.. columns.Select(Uses)];
             return row =>
                 ofColumns([
@@ -70,7 +70,8 @@ internal sealed class QueryTranslation
                 ]);
         }
 
-        Func<object?[], object?> ofRecord = Lambdas.Interpret(element!, [record.Key, record.Value, record.Revision]);
+        Expression selected = new NullPropagation(record.Key, record.Value).Visit(element)!;
+        Func<object?[], object?> ofRecord = Lambdas.Interpret(selected, [record.Key, record.Value, record.Revision]);
         bool usesKey = Uses(record.Key);
         bool usesValue = Uses(record.Value);
         return row =>

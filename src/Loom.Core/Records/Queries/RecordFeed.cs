@@ -46,7 +46,17 @@ internal sealed class RecordFeed
         }
 
         bool? matches = version == map.Indexes.Version && !readsObjects ? TryEvaluate(scan, id, json) : null;
-        if ((matches ?? EvaluateAsRead(scan, id, record)) && scan.Offer(id.Span))
+        if (!(matches ?? EvaluateAsRead(scan, id, record)))
+        {
+            return;
+        }
+
+        if (scan.HasFailed)
+        {
+            throw QueryErrors.Failed(scan.Failure, record);
+        }
+
+        if (scan.Offer(id.Span))
         {
             scan.Keep(id.Span, record);
         }

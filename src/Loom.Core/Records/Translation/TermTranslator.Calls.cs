@@ -111,8 +111,8 @@ internal sealed partial class TermTranslator
         };
     }
 
-    private static Term AbsoluteOf(Term number, Type type) =>
-        new(TermKind.If, Logic.Less(number, ZeroOf(type)), Negated(number, type), number);
+    private Term AbsoluteOf(Term number, Type type) =>
+        new(TermKind.If, Logic.Less(number, ZeroOf(type)), Negated(number, type, isChecked: true), number);
 
     /// <summary>
     /// Translates <c>AddDays</c> and its kin. They add the whole units and then the fraction, and cut off what is less than a

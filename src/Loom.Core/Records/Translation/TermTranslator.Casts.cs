@@ -87,7 +87,15 @@ internal sealed partial class TermTranslator
 
         if (isOfRuntime && IsNumber(from) && IsNumber(to))
         {
-            return new ValueOperand(new Term(TermKind.Convert, ValueOf(cast.Operand)).WithType(to));
+            Term number = ValueOf(cast.Operand);
+            return new ValueOperand(
+                (IsChecked(cast) && CanCheck(to), Scalar.KindOf(ClrValues.FormOf(from))) switch
+                {
+                    (true, ScalarKind.Integer) => CheckedTerms.CastInteger(number, to),
+                    (true, ScalarKind.Double) => CheckedTerms.CastDouble(number, to),
+                    _ => new Term(TermKind.Convert, number).WithType(to),
+                }
+            );
         }
 
         // C# would take a DateTime without a kind as local time. In Loom it counts as UTC on every server.

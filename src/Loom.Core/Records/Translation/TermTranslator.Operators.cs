@@ -21,9 +21,6 @@ internal sealed partial class TermTranslator
 
     private static Term ZeroOf(Type type) => Term.Of(ClrValues.ToScalar(TypeFacts.ZeroOf(ClrValues.Unwrap(type))));
 
-    private static Term Negated(Term number, Type type) =>
-        new Term(TermKind.Subtract, ZeroOf(type), number).WithType(type);
-
     private static Term Compare(ExpressionType comparison, Term left, Term right) =>
         comparison switch
         {
@@ -43,6 +40,25 @@ internal sealed partial class TermTranslator
         ((expression as BinaryExpression)?.Method ?? (expression as UnaryExpression)?.Method)?.DeclaringType
             is { IsAbstract: true, IsSealed: true };
 
+    private static bool IsChecked(Expression node) =>
+        node.NodeType
+            is ExpressionType.AddChecked
+                or ExpressionType.SubtractChecked
+                or ExpressionType.MultiplyChecked
+                or ExpressionType.NegateChecked
+                or ExpressionType.ConvertChecked;
+
+    /// <summary>Returns whether a result of this type can be checked. An index always wraps around, since it cannot throw.</summary>
+    private bool CanCheck(Type type) => !uses.NeedsConstants && ClrValues.FormOf(type) == KeyForms.Integer;
+
+    private Term Computed(TermKind kind, Term left, Term right, Type type, bool isChecked) =>
+        isChecked && CanCheck(type)
+            ? CheckedTerms.Compute(kind, left, right, type)
+            : new Term(kind, left, right).WithType(type);
+
+    private Term Negated(Term number, Type type, bool isChecked) =>
+        Computed(TermKind.Subtract, ZeroOf(type), number, type, isChecked);
+
     private Term ResultOfOperator(Expression expression) =>
         expression switch
         {
@@ -54,7 +70,11 @@ internal sealed partial class TermTranslator
             UnaryExpression { NodeType: ExpressionType.Not, Method: null } not
                 when ClrValues.Unwrap(not.Type) == typeof(bool) => Logic.Not(ValueOf(not.Operand)),
             UnaryExpression { NodeType: ExpressionType.Negate or ExpressionType.NegateChecked } minus
-                when ClrValues.FormOf(minus.Type) is not null => Negated(ValueOf(minus.Operand), minus.Type),
+                when ClrValues.FormOf(minus.Type) is not null => Negated(
+                ValueOf(minus.Operand),
+                minus.Type,
+                IsChecked(minus)
+            ),
             ConditionalExpression choice => new(
                 TermKind.If,
                 ValueOf(choice.Test),
@@ -94,11 +114,13 @@ internal sealed partial class TermTranslator
                 binary.Left,
                 binary.Right
             ),
-            _ when ArithmeticOf(binary.NodeType) is { } kind && IsArithmetic(kind, binary) => new Term(
+            _ when ArithmeticOf(binary.NodeType) is { } kind && IsArithmetic(kind, binary) => Computed(
                 kind,
                 ValueOf(binary.Left),
-                ValueOf(binary.Right)
-            ).WithType(binary.Type),
+                ValueOf(binary.Right),
+                binary.Type,
+                IsChecked(binary)
+            ),
             _ => throw Unknown(binary),
         };
 

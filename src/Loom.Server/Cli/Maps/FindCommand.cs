@@ -39,13 +39,20 @@ internal static class FindCommand
             WrittenQuery query = Parse(state, parsed.GetValue(where), parsed.GetValue(orderBy));
             StoreQuery limited = query.Query with { Take = max is null ? null : Math.Min(max.Value, int.MaxValue) };
             bool isEmpty = false;
-            if (parsed.GetValue(count) || parsed.GetValue(explain))
+            try
             {
-                await SummarizeAsync(map, query, limited, parsed.GetValue(count), parsed.GetValue(explain));
+                if (parsed.GetValue(count) || parsed.GetValue(explain))
+                {
+                    await SummarizeAsync(map, query, limited, parsed.GetValue(count), parsed.GetValue(explain));
+                }
+                else
+                {
+                    isEmpty = await ListAsync(map, query, limited, state.Revision) == 0;
+                }
             }
-            else
+            catch (ArithmeticException failure)
             {
-                isEmpty = await ListAsync(map, query, limited, state.Revision) == 0;
+                throw CommandException.Usage(failure.Message.TrimEnd('.'), "change the query, and run it again");
             }
 
             if (query.VersionNote is { } note)
