@@ -390,6 +390,9 @@ public sealed class LoomClient : ILoomStore
         return TimeSpan.FromMicroseconds(response.AllowedMicroseconds);
     }
 
+    ValueTask<byte[]> ILoomStore.GetCursorKeyAsync(string map, CancellationToken cancellationToken) =>
+        CursorKeyCall.RunAsync(this, calls, map, cancellationToken);
+
     (string Name, long Rights)? ILoomStore.FindUser() => calls.Credentials.Token is { } token ? (token, 0) : null;
 
     private static void ThrowIf(RequestError? error)

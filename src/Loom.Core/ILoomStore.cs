@@ -182,4 +182,7 @@ public interface ILoomStore : ILoomKeys, IAsyncDisposable
     /// half a second and then returns zero. <see cref="BulkPace"/> calls it.
     /// </summary>
     internal ValueTask<TimeSpan> AskPaceAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns the key with which this caller encrypts the cursors of a map's pages. Any known user may ask.</summary>
+    internal ValueTask<byte[]> GetCursorKeyAsync(string map, CancellationToken cancellationToken);
 }

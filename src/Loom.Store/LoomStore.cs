@@ -2,10 +2,12 @@ using System.Diagnostics.Metrics;
 using System.Text.Json;
 using Loom.Core.Diagnostics;
 using Loom.Core.Model;
+using Loom.Core.Records;
 using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Replica;
+using Loom.Store.Rules;
 using Loom.Store.State;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -172,6 +174,22 @@ public sealed partial class LoomStore : ILoomReplica
 
     ValueTask<TimeSpan> ILoomStore.AskPaceAsync(CancellationToken cancellationToken) =>
         Replica.AskPaceAsync(cancellationToken);
+
+    async ValueTask<byte[]> ILoomStore.GetCursorKeyAsync(string map, CancellationToken cancellationToken)
+    {
+        await Access.WaitAsync(ReadConsistency.Local, cancellationToken).ConfigureAwait(false);
+        Access.RequireState();
+        string partialReader = "";
+        Access.Require(Access.Auth.State, (users, user) =>
+        {
+            partialReader = Authorization.CheckRead(users, user, new MapKeys(map).Records) == 0 ? "" : user.Name;
+            return 0;
+        });
+
+        // This store is not disposed of, because that would close the replica.
+        LoomStore trusted = new(Access.Awaited);
+        return await CursorKeys.DeriveAsync(trusted, map, partialReader, cancellationToken).ConfigureAwait(false);
+    }
 
     (string Name, long Rights)? ILoomStore.FindUser()
     {

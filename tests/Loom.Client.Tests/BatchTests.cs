@@ -220,6 +220,9 @@ internal sealed class BatchTests
         await notes.LoadAsync(Enumerable.Range(0, 3).Select(i => new Note(-i, new string('x', recordBytes))), note =>
             -note.Rank
         );
+
+        // The first cursor of a map takes one more request, for its key.
+        await notes.ToPageAsync(1);
         requestsBefore = server.Calls;
 
         LoomQuery<int> byRank = notes.OrderBy(note => note.Rank).Select((key, _) => key);

@@ -92,6 +92,9 @@ internal sealed class BurstTests
         await map.PutAsync(0, 0);
         await Task.WhenAll(Enumerable.Range(1, 119).Select(key => map.PutAsync(key, -key)));
 
+        // The first cursor of a map takes one more request, for its key.
+        await map.ToPageAsync(1);
+
         int before = server.Calls;
         LoomQuery<int> backwards = map.OrderBy(value => value).Select((key, _) => key);
         Page<int> first = await backwards.ToPageAsync(50);

@@ -119,6 +119,9 @@ public class ForwardingStore(ILoomReplica inner) : ILoomReplica
     ValueTask<TimeSpan> ILoomStore.AskPaceAsync(CancellationToken cancellationToken) =>
         inner.AskPaceAsync(cancellationToken);
 
+    ValueTask<byte[]> ILoomStore.GetCursorKeyAsync(string map, CancellationToken cancellationToken) =>
+        inner.GetCursorKeyAsync(map, cancellationToken);
+
     (string Name, long Rights)? ILoomStore.FindUser() => inner.FindUser();
 
     /// <summary>Runs before each read and write, with the name of its method.</summary>

@@ -130,6 +130,13 @@ internal sealed class DataService(
         return new PaceResponse { AllowedMicroseconds = allowed.Ticks / TimeSpan.TicksPerMicrosecond };
     }
 
+    public override async Task<CursorKeyResponse> CursorKey(CursorKeyRequest request, ServerCallContext context)
+    {
+        ILoomReplica caller = await callers.RequireUserAsync(context);
+        byte[] key = await caller.GetCursorKeyAsync(request.Map, context.CancellationToken);
+        return new CursorKeyResponse { Key = Google.Protobuf.ByteString.CopyFrom(key) };
+    }
+
     public override async Task<RenewResponse> Renew(RenewRequest request, ServerCallContext context)
     {
         LeaseRenewal lease = await callers

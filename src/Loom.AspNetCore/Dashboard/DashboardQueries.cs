@@ -33,7 +33,8 @@ internal static class DashboardQueries
             call
         );
         StoreQuery all = written.Query;
-        StoreQuery first = all with { After = PlaceOf(call.Text("from"), written), Take = DashboardKeys.Rows + 1 };
+        CursorCipher cipher = new(call.Store, written.Indexes.Name, all);
+        StoreQuery first = all with { After = await PlaceOfAsync(call, cipher), Take = DashboardKeys.Rows + 1 };
 
         // Only the start of each value is kept, because the records of a page may be large.
         using QueryRun run = written.Start(call.Store);
@@ -47,7 +48,7 @@ internal static class DashboardQueries
         {
             ["rows"] = DashboardCall.List(rows.Take(DashboardKeys.Rows).Select(row => row.Shown)),
             ["total"] = total,
-            ["next"] = hasMore ? new PageCursor(IsBackward: false, rows[^2].Place).Write(how.MapName, all.Order) : null,
+            ["next"] = hasMore ? await cipher.EncryptAsync(new(IsBackward: false, rows[^2].Place), call.Token) : null,
             ["read"] = how.RecordsRead,
             ["index"] = how.IndexName,
             ["advice"] = how.Advice,
@@ -68,13 +69,12 @@ internal static class DashboardQueries
         }
     }
 
-    private static RowPlace? PlaceOf(string cursor, WrittenQuery written)
+    private static async Task<RowPlace?> PlaceOfAsync(DashboardCall call, CursorCipher cipher)
     {
+        string cursor = call.Text("from");
         try
         {
-            return cursor.Length == 0
-                ? null
-                : PageCursor.Parse(cursor, written.Indexes.Name, written.Query.Order).Place;
+            return cursor.Length == 0 ? null : (await cipher.DecryptAsync(cursor, call.Token)).Place;
         }
         catch (ArgumentException)
         {

@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -89,34 +88,6 @@ internal sealed class QueryLimitTests
             () => map.Where((key, _) => tooMany.Contains(key)).CountAsync(),
             Throws.TypeOf<NotSupportedException>().With.Message.Contains("10,000")
         );
-    }
-
-    [Test]
-    public async Task A_changed_cursor_is_refused_or_stays_inside_the_filter()
-    {
-        LoomMap<int, Item> map = SuiteStore.Open().Map<int, Item>("items");
-        map.AddIndex("tenant", o => o.Tenant, o => o.Count);
-        await map.FillAsync(Enumerable.Range(0, 12).Select(i => new Item { Tenant = $"t{i % 3}", Count = i }));
-        LoomQuery<Item> query = map.Where(o => o.Tenant == "t1").OrderBy(o => o.Tenant).ThenBy(o => o.Count);
-        string cursor = (await query.ToPageAsync(1)).NextCursor!;
-        Random random = new(1);
-
-        await Assert.ThatAsync(() => map.OrderBy(o => o.At).ToPageAsync(1, cursor), Throws.ArgumentException);
-        await Assert.ThatAsync(() => query.ToPageAsync(1, "not a cursor"), Throws.ArgumentException);
-        for (int i = 0; i < 200; i++)
-        {
-            byte[] bytes = Base64Url.DecodeFromChars(cursor);
-            bytes[random.Next(4, bytes.Length)] = (byte)(random.Next(2) == 0 ? random.Next(12) : random.Next(256));
-            try
-            {
-                Page<Item> page = await query.ToPageAsync(9, Base64Url.EncodeToString(bytes));
-                Assert.That(page.Items.Select(o => o.Tenant), Is.All.EqualTo("t1"));
-            }
-            catch (ArgumentException refusal) when (refusal.ParamName == "cursor")
-            {
-                // Either outcome is safe.
-            }
-        }
     }
 
     [Test]

@@ -82,7 +82,6 @@ internal sealed class QueryHabitTests
 
         Assert.That(await NextKeysAsync(shown), Is.EqualTo([4]));
         Assert.That(await NextKeysAsync(shown.AtRevision(first.Revision)), Is.EqualTo([2, 3, 4]));
-        Assert.That((await shown.ToPageAsync(1)).NextCursor, Is.EqualTo(first.NextCursor), "it holds no revision");
 
         async Task<int[]> NextKeysAsync(LoomQuery<int, string> query) =>
             [.. (await query.WithKeys().ToPageAsync(5, first.NextCursor)).Items.Select(post => post.Key)];

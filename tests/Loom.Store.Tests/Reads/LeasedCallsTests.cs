@@ -26,6 +26,9 @@ internal sealed class LeasedCallsTests
     {
         store = ImmediateNode.OpenStore(out node);
         people = await People.FillAsync(store);
+
+        // The first cursor of a cluster is a write, which these tests must not count.
+        await people.Map.ToPageAsync(1);
         await store.ReadBarrierAsync();
     }
 

@@ -89,6 +89,10 @@ internal sealed record Term(
     [JsonIgnore]
     public bool IsNullableInSource { get; init; }
 
+    /// <summary>Whether a condition comes from a list of the caller, whose items may change between two pages.</summary>
+    [JsonIgnore]
+    public bool IsFromGivenList { get; init; }
+
     [JsonIgnore]
     public byte[]? Utf8Name { get; private init; }
 

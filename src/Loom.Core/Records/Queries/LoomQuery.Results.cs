@@ -61,7 +61,7 @@ public partial class LoomQuery<T> : IJsonOnSerializing
     /// first page it is null, or empty as an unset parameter of a URL is.</param>
     /// <param name="withTotal">Whether to count the results of all pages too, at the same revision.</param>
     /// <param name="cancellationToken">Stops the call.</param>
-    /// <exception cref="ArgumentException">The cursor is damaged, or belongs to another sort.</exception>
+    /// <exception cref="ArgumentException">The cursor is damaged, or belongs to another query.</exception>
     public Task<Page<T>> ToPageAsync(
         int size,
         string? cursor = null,

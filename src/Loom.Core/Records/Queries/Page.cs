@@ -4,8 +4,8 @@ namespace Loom;
 
 /// <summary>One page of the results of a query, with the cursors of the pages around it.</summary>
 /// <remarks>
-/// A cursor is safe in a URL, and works on every server, with any indexes, and with other values in the filter. It is not
-/// encrypted: it holds the key and the sort values of one record of this page.
+/// A cursor is safe in a URL, and works on every server and with any indexes. It is encrypted, so its holder can neither read
+/// nor change it. It fits only its own query, although the bounds and the lists in the filter may change.
 /// </remarks>
 /// <typeparam name="T">The type of the results.</typeparam>
 public sealed record Page<T> : ILoomResult

@@ -76,7 +76,7 @@ internal static class QueryErrors
 
     public static ArgumentException BadCursor(string parameter) =>
         new(
-            "The cursor is damaged, or belongs to a query with another sort. Pass NextCursor or PreviousCursor of a page with the same sort, or null for the first page.",
+            "The cursor is damaged, or belongs to another query, another cluster or an older version of Loom. Pass NextCursor or PreviousCursor of a page with the same sort and filter, or null for the first page.",
             parameter
         );
 

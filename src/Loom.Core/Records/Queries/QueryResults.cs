@@ -99,11 +99,11 @@ internal static class QueryResults
         ArgumentOutOfRangeException.ThrowIfGreaterThan(size, MaxPageRows);
         QueryTranslation translation = new(model.IsSliced ? throw QueryErrors.SlicedPage() : model, returnsRows: true);
         StoreQuery all = translation.Query;
-        string map = model.Map.Indexes.Name;
+        CursorCipher cipher = new(model.Source.Writer.Store, model.Map.Indexes.Name, all);
+        using QueryRun run = new(model.Source with { Reader = model.Source.Reader.Pinned().AsAt(cursor) });
         PageCursor start = string.IsNullOrEmpty(cursor)
             ? new(IsBackward: false, null)
-            : PageCursor.Parse(cursor, map, all.Order);
-        using QueryRun run = new(model.Source with { Reader = model.Source.Reader.Pinned().AsAt(cursor) });
+            : await cipher.DecryptAsync(cursor, ct).ConfigureAwait(false);
 
         // One more row tells whether there is a further page.
         StoreQuery query = all with
@@ -114,8 +114,10 @@ internal static class QueryResults
         };
         (List<Row> rows, bool hasMore) = await TakeAsync(run.RowsAsync(query, mayStopEarly: false, ct), size)
             .ConfigureAwait(false);
-        string? onward = hasMore ? Write(new(start.IsBackward, rows[^1].Place)) : null;
-        string? back = start.Place is null ? null : Write(new(!start.IsBackward, rows.FirstOrDefault()?.Place));
+        string? onward = hasMore ? await WriteAsync(new(start.IsBackward, rows[^1].Place)).ConfigureAwait(false) : null;
+        string? back = start.Place is null
+            ? null
+            : await WriteAsync(new(!start.IsBackward, rows.FirstOrDefault()?.Place)).ConfigureAwait(false);
         if (start.IsBackward)
         {
             rows.Reverse();
@@ -134,7 +136,8 @@ internal static class QueryResults
             Revision = run.Reads.Revision,
         };
 
-        string Write(PageCursor next) => run.Reads.Reader.Note(next.Write(map, all.Order));
+        async ValueTask<string> WriteAsync(PageCursor next) =>
+            run.Reads.Reader.Note(await cipher.EncryptAsync(next, ct).ConfigureAwait(false));
     }
 
     /// <summary>Takes the rows of one page, which also ends when they are large.</summary>

@@ -38,7 +38,10 @@ internal static class Logic
                     : -1;
             if (same >= 0)
             {
-                parts[same] = In(next.Operands[0], parts[same].Values!.Concat(next.Values!));
+                parts[same] = In(next.Operands[0], parts[same].Values!.Concat(next.Values!)) with
+                {
+                    IsFromGivenList = parts[same].IsFromGivenList || next.IsFromGivenList,
+                };
             }
             else if (next.Kind != TermKind.Constant)
             {

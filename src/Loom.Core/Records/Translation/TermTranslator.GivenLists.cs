@@ -49,7 +49,20 @@ internal sealed partial class TermTranslator
             new(TermKind.If, condition, Term.Of(Scalar.Of(1)), Term.Of(Scalar.Of(0)))
         ).WithType(typeof(int));
 
+    /// <summary>Marks a term, and the parts into which <see cref="Logic"/> may split it.</summary>
+    private static Term FromGivenList(Term term) =>
+        term with
+        {
+            IsFromGivenList = true,
+            Operands = term.Kind is TermKind.And or TermKind.Or
+                ? Array.ConvertAll(term.Operands, FromGivenList)
+                : term.Operands,
+        };
+
     private Term ResultOfGivenList(MethodCallExpression call, Expression list, Expression[] arguments) =>
+        FromGivenList(ResultOfCallOnList(call, list, arguments));
+
+    private Term ResultOfCallOnList(MethodCallExpression call, Expression list, Expression[] arguments) =>
         (call.Method.Name, arguments) switch
         {
             ("Contains", [var item]) => IsAmong(call, list, item, ofCollection: true),
