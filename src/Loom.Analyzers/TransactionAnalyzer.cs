@@ -50,11 +50,7 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
         }
     }
 
-    private static IEnumerable<Diagnostic?> CheckFunction(
-        IOperation function,
-        ProjectSource source,
-        TransactionCode code
-    )
+    private static List<Diagnostic?> CheckFunction(IOperation function, ProjectSource source, TransactionCode code)
     {
         List<Diagnostic?> findings = [];
         bool hasOwn = GetsTransaction(function.Method());

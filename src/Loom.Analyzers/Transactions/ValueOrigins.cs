@@ -115,7 +115,7 @@ internal sealed class ValueOrigins(ProjectSource source)
     private static bool IsOfLibrary(ISymbol member) => IsOfLoom(member) || IsOfDotNet(member.ContainingType);
 
     /// <summary>Returns the values that a local variable may have got before one of its uses.</summary>
-    private static IEnumerable<IOperation?> ValuesBefore(ILocalReferenceOperation use)
+    private static List<IOperation?> ValuesBefore(ILocalReferenceOperation use)
     {
         List<IOperation?> values = [];
         foreach (IOperation part in use.Root().Descendants())
