@@ -81,7 +81,7 @@ internal sealed class ValueOrigins(ProjectSource source)
             IWithOperation copy => [copy.Operand],
             ICoalesceOperation either => [either.Value, either.WhenNull],
             IConditionalOperation choice => [choice.WhenTrue, choice.WhenFalse],
-            ISwitchExpressionOperation choice => choice.Arms.Select(arm => arm.Value),
+            ISwitchExpressionOperation choice => [.. choice.Arms.Select(arm => arm.Value)],
             IConditionalAccessOperation access => [access.WhenNotNull],
             IConditionalAccessInstanceOperation =>
             [
@@ -103,7 +103,7 @@ internal sealed class ValueOrigins(ProjectSource source)
             [
                 call.Receiver(),
             ],
-            ILocalReferenceOperation local => ValuesBefore(local),
+            ILocalReferenceOperation local => [.. ValuesBefore(local)],
             _ => [],
         };
 
