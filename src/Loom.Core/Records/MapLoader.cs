@@ -128,6 +128,8 @@ internal sealed class MapLoader<TKey, TValue>(
         KeyValue?[] found = await ReadAsync(t, batch).ConfigureAwait(false);
         if (Array.Find(found, static record => record is not null) is { } existing)
         {
+            // If the class does not fit the map, overwriting is no way out.
+            await t.Reader.CheckShapeAsync(map.Shape, hasRecord: true, ct).ConfigureAwait(false);
             throw new LoomException(
                 LoomErrorCode.RecordExists,
                 $"The load has met the record {KeyText.Show(KeyText.Of(existing.Key))}, which exists already. Nothing of its transaction was applied, and no record was replaced. Leave out the records that exist, or pass overwrite: true to replace them."
