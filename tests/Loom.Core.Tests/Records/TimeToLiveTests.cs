@@ -45,7 +45,7 @@ internal sealed class TimeToLiveTests
 
     // The test store's leases have no margin for clocks. So it first loses an outage, which only the date shows.
     [Test]
-    [Needs(Need.Memory)]
+    [Needs(Need.OwnStore)]
     public async Task A_value_expires_at_most_3_seconds_late([Values(60, 86_400)] int seconds, [Range(0, 3)] int way)
     {
         await using LoomTestCluster test = new();
