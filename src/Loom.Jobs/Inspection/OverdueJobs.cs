@@ -1,4 +1,4 @@
-using static Loom.Jobs.UnservedJobs;
+using static Loom.Jobs.PrintableName;
 
 namespace Loom.Jobs;
 

@@ -7,7 +7,6 @@ internal readonly record struct UnservedJobs
     private const int Sample = 100;
 
     private const int MaxKinds = 5;
-    private const int MaxKindLength = 200;
 
     /// <summary>
     /// How many open jobs have no worker. If the queue has workers for other kinds, only a sample is counted. It is 0
@@ -41,11 +40,7 @@ internal readonly record struct UnservedJobs
         }
 
         kinds.RemoveAll(kind => workers.Any(worker => worker.Takes(kind)));
-        IEnumerable<string> named = kinds.Distinct().Take(MaxKinds).Select(Printable);
+        IEnumerable<string> named = kinds.Distinct().Take(MaxKinds).Select(PrintableName.Printable);
         return kinds.Count == 0 ? default : new() { Count = kinds.Count, Kinds = string.Join(", ", named) };
     }
-
-    /// <summary>Any client may have written a kind or an id, and it is shown on an operator's terminal.</summary>
-    public static string Printable(string name) =>
-        string.Concat(name.Take(MaxKindLength).Select(one => char.IsControl(one) ? '?' : one));
 }

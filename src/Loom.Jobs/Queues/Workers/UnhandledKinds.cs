@@ -50,7 +50,7 @@ internal sealed class UnhandledKinds(WorkerParts worker)
         // The workers of a paused queue may be off on purpose.
         foreach ((string kind, int count) in worker.View.IsPaused ? [] : unhandled)
         {
-            string name = UnservedJobs.Printable(kind);
+            string name = PrintableName.Printable(kind);
             string handled = string.Join(", ", worker.Options.Kinds!.Order(StringComparer.Ordinal));
             worker.Log.KindWithoutHandler(name, count, worker.Keys.Queue, $"[JobKind(\"{name}\")]", handled);
         }
