@@ -20,7 +20,7 @@ internal sealed class MemberProof(OwnCluster cluster)
     /// The <see cref="PeerHello.Callers"/> for a peer that this member dials. A response must not carry them, because
     /// any program can call.
     /// </summary>
-    public IReadOnlyList<ulong> Callers => IsPinned ? [] : [.. callers];
+    public ulong[] Callers => IsPinned ? [] : [.. callers];
 
     private bool IsPinned =>
         cluster.IsFormed && cluster.Known.Committed.Find(cluster.Self.Id)?.Incarnation == cluster.Self.Incarnation;

@@ -54,7 +54,7 @@ internal static class HelloItems
                 Login = login?.Split(' ') is [_, string user, string password]
                     ? new PeerLogin(FromHex(user), FromHex(password))
                     : null,
-                Callers = callers is null ? [] : [.. callers.Split(' ').Skip(1).Take(MaxCallers).Select(ParseNumber)],
+                Callers = ParseCallers(callers),
             };
         }
         catch (Exception e) when (e is FormatException or OverflowException)
@@ -65,6 +65,9 @@ internal static class HelloItems
 
     private static string? Find(PeerHello hello, string prefix) =>
         hello.Settings.FirstOrDefault(item => item.StartsWith(prefix, StringComparison.Ordinal));
+
+    private static ulong[] ParseCallers(string? item) =>
+        item is null ? [] : [.. item.Split(' ').Skip(1).Take(MaxCallers).Select(ParseNumber)];
 
     private static ulong ParseNumber(string text) =>
         ulong.Parse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
