@@ -126,7 +126,7 @@ internal sealed class MapLoader<TKey, TValue>(
     private async ValueTask RequireNewAsync(LoomTransaction t, List<(string Id, NewRecord Next)> batch)
     {
         KeyValue?[] found = await ReadAsync(t, batch).ConfigureAwait(false);
-        if (Array.Find(found, static record => record is not null) is { } existing)
+        if (Array.Find(found[..batch.Count], static record => record is not null) is { } existing)
         {
             // If the class does not fit the map, overwriting is no way out.
             await t.Reader.CheckShapeAsync(map.Shape, hasRecord: true, ct).ConfigureAwait(false);
@@ -137,8 +137,9 @@ internal sealed class MapLoader<TKey, TValue>(
         }
     }
 
+    /// <summary>Reads the records, and then the version key, for which the puts would need a request of their own.</summary>
     private ValueTask<KeyValue?[]> ReadAsync(LoomTransaction t, List<(string Id, NewRecord Next)> batch) =>
-        t.Reader.ForQuery().GetManyAsync(batch.Select(one => map.KeyOf(one.Id)), default, ct);
+        t.Reader.ForQuery().GetManyAsync(batch.Select(one => map.KeyOf(one.Id)).Append(map.VersionKey), default, ct);
 
     private async Task SendAsync(List<(string Id, NewRecord Next)> batch)
     {

@@ -2,14 +2,21 @@ using Loom.Administration;
 using Loom.Raft.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;
+using NUnit.Framework;
 
-namespace Loom.Client.Tests;
+namespace Loom.Store.Tests;
 
 /// <summary>Goal: a client gets pages from a server of 0.9, which has no call for the key of cursors.</summary>
-/// <remarks>The server greets the client with the first feature level. That is a setting of the whole process.</remarks>
+/// <remarks>The server supports only the first feature level. That is a setting of the whole process.</remarks>
 [NonParallelizable]
 internal sealed class OlderServerTests
 {
+    [SetUp]
+    public void LowerTheLevel() => FeatureLevel.Newest = FeatureLevel.First;
+
+    [TearDown]
+    public void RestoreTheLevel() => FeatureLevel.Newest = FeatureLevel.Latest;
+
     [Test]
     [Category(Tier.Slow)]
     public async Task A_user_needs_the_secret_of_cursors_and_then_makes_the_same_ones_as_a_newer_server()
@@ -26,28 +33,16 @@ internal sealed class OlderServerTests
         await auth.GrantRoleAsync("ann", "team");
         await auth.EnableAsync();
         AuthToken token = await auth.AuthenticateAsync("ann", "another password");
-        int newest = FeatureLevel.Newest;
-        FeatureLevel.Newest = FeatureLevel.First;
-        try
-        {
-            await using LoomClient client = server.Connect();
-            LoomMap<int, int> remote = client.As(LoomIdentity.FromToken(token.Text)).Map<int, int>("numbers");
-            await Assert.ThatAsync(
-                () => remote.ToPageAsync(1),
-                ErrorCode.IsThrown(LoomErrorCode.FeatureNotSupported).And.Message.Contains("loom/cursor-secret")
-            );
+        await using LoomClient client = server.Connect();
+        LoomMap<int, int> remote = client.As(LoomIdentity.FromToken(token.Text)).Map<int, int>("numbers");
+        await Assert.ThatAsync(
+            () => remote.ToPageAsync(1),
+            ErrorCode.IsThrown(LoomErrorCode.FeatureNotSupported).And.Message.Contains("loom/cursor-secret")
+        );
 
-            await auth.GrantPermissionAsync(
-                "team",
-                new(PermissionKind.ReadWrite, KeyRange.Single("loom/cursor-secret"))
-            );
-            Page<int> first = await remote.ToPageAsync(1);
+        await auth.GrantPermissionAsync("team", new(PermissionKind.ReadWrite, KeyRange.Single("loom/cursor-secret")));
+        Page<int> first = await remote.ToPageAsync(1);
 
-            Assert.That((await numbers.ToPageAsync(1, first.NextCursor)).Items, Is.EqualTo([2]));
-        }
-        finally
-        {
-            FeatureLevel.Newest = newest;
-        }
+        Assert.That((await numbers.ToPageAsync(1, first.NextCursor)).Items, Is.EqualTo([2]));
     }
 }
