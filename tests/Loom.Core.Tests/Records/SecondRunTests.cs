@@ -1,9 +1,11 @@
 using Loom.Testing;
+using Loom.TestNodes;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Records;
 
 /// <summary>The test store runs each transaction's function twice, so that a test fails where a conflict would make it.</summary>
+[Needs(Need.OwnStore)]
 internal sealed class SecondRunTests
 {
     [Test]
