@@ -206,6 +206,19 @@ internal sealed class MapFindTests : WithMaps
         Assert.That((await MapAsync("find", "blobs", "--where", "Size == 1")).Code, Is.EqualTo(2));
     }
 
+    [Test]
+    public async Task A_division_by_zero_names_its_record_and_the_advised_condition_avoids_it()
+    {
+        await new LoomMap<int, Share>(Node.Store, "shares").LoadAsync([new(1, 0), new(2, 1)], share => share.Cents);
+
+        CommandRun failed = await MapAsync("find", "shares", "--where", "Cents / People > 0");
+
+        Assert.That(failed.Code, Is.EqualTo(2), failed.Error);
+        Assert.That(failed.Error, Does.Contain("divides by zero").And.Contain("shares/r/"));
+        string found = await OutputAsync("find", "shares", "--where", "People != 0 && Cents / People > 0");
+        Assert.That(KeysOf(found), Is.EqualTo(["2"]));
+    }
+
     private async Task<LoomMap<(string, int), Order>> AddOrdersAsync(JsonSerializerOptions? json = null)
     {
         LoomMap<(string, int), Order> orders = json is null
@@ -278,4 +291,6 @@ internal sealed class MapFindTests : WithMaps
     private sealed record Cash : Payment;
 
     private sealed record Card(int Digits) : Payment;
+
+    private sealed record Share(int Cents, int People);
 }
