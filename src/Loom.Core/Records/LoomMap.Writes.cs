@@ -12,7 +12,8 @@ public partial class LoomMap<TKey, TValue>
     /// <exception cref="UniqueViolationException">Another record has one of its unique values. Nothing was
     /// applied.</exception>
     /// <exception cref="LoomException">
-    /// OutdatedMap, if this object lacks a stored index. IndexNotBuilt, if it has one that still needs its build.
+    /// Conflict, if the value was read from this key, and the record has changed or been deleted since: use
+    /// <see cref="UpdateAsync"/> instead. OutdatedMap, if this object lacks a stored index. IndexNotBuilt, if it has one that still needs its build.
     /// RequestTooLarge, above 1.5 MiB by default. Conflict or Overloaded, if other writers of this key have used up
     /// <see cref="LoomMapOptions.ContentionTimeout"/>. Nothing was applied in these cases.
     /// </exception>

@@ -40,13 +40,16 @@ public static partial class LoomStoreExtensions
 
     /// <summary>Stores a value under a key, where it stays until it is deleted or replaced.</summary>
     /// <remarks>
-    /// A put replaces the whole value, with its time to live and any JSON properties that your type does not know. To
-    /// change a value and keep those, use <c>UpdateAsync</c>.
+    /// A put of a new object replaces the whole value, with its time to live and any JSON properties that your type does
+    /// not know. To change a value and keep those, use <c>UpdateAsync</c>.
     /// </remarks>
     /// <returns>The revision of the write.</returns>
     /// <exception cref="ArgumentException">The value is null, a task, or a result of Loom such as a
     /// <see cref="KeyValue"/>.</exception>
-    /// <exception cref="LoomException">RequestTooLarge, above 1.5 MiB by default.</exception>
+    /// <exception cref="LoomException">
+    /// Conflict, if the object was read from this key, and the key has changed or been deleted since. RequestTooLarge, above
+    /// 1.5 MiB by default.
+    /// </exception>
     /// <example>
     /// <code>
     /// await store.PutAsync("greeting", "hello");
@@ -70,11 +73,7 @@ public static partial class LoomStoreExtensions
         T value,
         LeaseId lease,
         CancellationToken cancellationToken = default
-    )
-    {
-        byte[] stored = ValuesOf<T>(store).WriteRecord(value);
-        return store.PutAsync(KeyText.Bytes(key), stored, lease, cancellationToken);
-    }
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, value, lease, cancellationToken);
 
     /// <summary>Stores a value that expires: it is deleted after its time to live (TTL).</summary>
     /// <remarks>
@@ -94,14 +93,7 @@ public static partial class LoomStoreExtensions
         T value,
         TimeSpan timeToLive,
         CancellationToken cancellationToken = default
-    ) =>
-        PlainRecords.PutAsync(
-            Writer.Of(store),
-            key,
-            ValuesOf<T>(store).WriteRecord(value),
-            timeToLive,
-            cancellationToken
-        );
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, value, timeToLive, cancellationToken);
 
     /// <summary>
     /// Changes a value atomically: it reads the value, calls your function, and stores the result if the key has not

@@ -8,7 +8,8 @@ namespace Loom.Core.Records;
 /// <remarks>
 /// A put or a delete first tries a blind write, which reads nothing. Its condition is that the map's <see cref="VersionKey"/> has
 /// not changed, because the old record might otherwise have a higher version or members to keep. If that condition fails, or the
-/// store refuses a put because of an index, the write goes through the <see cref="CommitLoop"/>.
+/// store refuses a put because of an index, the write goes through the <see cref="CommitLoop"/>. So does the put of an
+/// object that was read from its key.
 /// </remarks>
 internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer)
 {
@@ -16,29 +17,30 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
 
     public async Task<Revision> PutAsync(string id, TValue value, LeaseId lease, CancellationToken ct)
     {
-        NewRecord next = map.Prepare(id, value);
-        writer.ThrowIfInTransaction();
-        return await PutAsync(id, next, lease, ct).ConfigureAwait(false);
+        NewRecord next = PreparePut(id, value);
+        return Advance(id, value, next, await PutAsync(id, next, lease, ct).ConfigureAwait(false));
     }
 
     public async Task<Revision> PutAsync(string id, TValue value, TimeSpan timeToLive, CancellationToken ct)
     {
-        NewRecord next = map.Prepare(id, value);
-        writer.ThrowIfInTransaction();
-        return await SharedLeases
+        NewRecord next = PreparePut(id, value);
+        Revision at = await SharedLeases
             .WriteAsync(writer.Store, map.Name, timeToLive, lease => PutAsync(id, next, lease, ct), ct)
             .ConfigureAwait(false);
+        return Advance(id, value, next, at);
     }
 
     public async Task<Revision> InsertAsync(string id, TValue value, TimeSpan timeToLive, CancellationToken ct)
     {
         NewRecord next = map.Prepare(id, value);
-        return await CommitAsync(
+        Revision at = await CommitAsync(
                 id,
                 t => MapWrites.InsertAsync(map, t.Reader, id, next, t.LeaseFor(map.Name, timeToLive))!,
                 ct
             )
             .ConfigureAwait(false);
+        RecordOrigins.NoteWrite(writer.Store, map.KeyOf(id), value, at);
+        return at;
     }
 
     /// <summary>
@@ -54,10 +56,11 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         CancellationToken ct
     )
     {
-        NewRecord next = map.Prepare(id, value, expected.Number);
+        // The caller's revision takes the place of the object's own.
+        NewRecord next = map.Prepare(id, value, expected.Number) with { Origin = OriginOf(id, value) };
         bool isUnchanged = false;
         Revision at = await CommitAsync(id, PutIfUnchangedAsync, ct).ConfigureAwait(false);
-        return isUnchanged ? at : null;
+        return isUnchanged ? Advance(id, value, next, at) : null;
 
         async ValueTask<Operation?> PutIfUnchangedAsync(LoomTransaction t)
         {
@@ -119,6 +122,26 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         }
     }
 
+    private long OriginOf(string id, TValue value) => RecordOrigins.Of(writer.Store, map.KeyOf(id), value);
+
+    private NewRecord PreparePut(string id, TValue value)
+    {
+        NewRecord next = map.Prepare(id, value) with { Origin = OriginOf(id, value) };
+        writer.ThrowIfInTransaction();
+        return next;
+    }
+
+    /// <summary>Moves the origin of an object to the revision of its put, so that it can be put again. Returns that revision.</summary>
+    private Revision Advance(string id, TValue value, NewRecord next, Revision written)
+    {
+        if (next.Origin != RecordOrigins.None)
+        {
+            RecordOrigins.Note(writer.Store, map.KeyOf(id), value, written);
+        }
+
+        return written;
+    }
+
     private async Task<Revision> PutAsync(string id, NewRecord next, LeaseId lease, CancellationToken ct)
     {
         if (!map.Shape.Allows(writer.Store, ShapeUse.Write))
@@ -126,7 +149,11 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             await map.Shape.CheckWriteAsync(writer.Store, pauseAfter: null, ct).ConfigureAwait(false);
         }
 
-        if (map.Version == 1 && map.Shape.SeenIn(writer.Store) is { AllowsBlindPut: true } seen)
+        if (
+            map.Version == 1
+            && next.Origin == RecordOrigins.None
+            && map.Shape.SeenIn(writer.Store) is { AllowsBlindPut: true } seen
+        )
         {
             Transaction put = new([seen.Key.IsUnchanged(map.VersionKey)], [map.WriteOf(id, next, lease)], []);
             try

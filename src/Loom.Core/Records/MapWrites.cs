@@ -20,9 +20,14 @@ internal static class MapWrites
         LeaseId? lease
     )
     {
+        if (next is { Origin: not RecordOrigins.None })
+        {
+            await RecordOrigins.RequireCurrentAsync(reader, map.KeyOf(id), next.Origin).ConfigureAwait(false);
+        }
+
         bool readsOld =
             map.Version > 1
-            || next is { Basis: not 0 }
+            || next is { Basis: not 0 } or { Origin: not RecordOrigins.None }
             || (
                 next is null
                     ? await HasVersionsAsync(map, reader).ConfigureAwait(false)

@@ -7,4 +7,8 @@ namespace Loom.Core.Records;
 /// <param name="Indexed">Its values in each index of the map, or none if only the store computes them.</param>
 /// <param name="Basis">The revision of the stored record from which the caller has derived this value, or 0 if the
 /// write is no update (<see cref="Updates.Continues"/>).</param>
-internal sealed record NewRecord(byte[] Bytes, IndexValues[] Indexed, long Basis);
+internal sealed record NewRecord(byte[] Bytes, IndexValues[] Indexed, long Basis)
+{
+    /// <summary>The revision after which the record must not have changed (<see cref="RecordOrigins"/>).</summary>
+    public long Origin { get; init; } = RecordOrigins.None;
+}

@@ -46,6 +46,7 @@ internal static class PlainRecords
         T? value = store.TryGet(bytes, buffers.Value, out revision)
             ? serializer.Read(key, buffers.Value.WrittenMemory)
             : default;
+        RecordOrigins.Note(store, bytes.Span, value, revision);
         spare = buffers.Value.Capacity <= KeptValueBytes ? buffers : null;
         return value;
     }
@@ -100,19 +101,34 @@ internal static class PlainRecords
         }
     }
 
-    public static async Task<Revision> PutAsync(
+    public static Task<Revision> PutAsync<T>(Writer writer, string key, T value, LeaseId lease, CancellationToken ct) =>
+        PreparePut(writer, key, value, ct)(lease);
+
+    public static Task<Revision> PutAsync<T>(
         Writer writer,
         string key,
-        byte[] value,
+        T value,
         TimeSpan timeToLive,
         CancellationToken ct
+    ) => PutWithSharedLeaseAsync(writer, timeToLive, PreparePut(writer, key, value, ct), ct);
+
+    /// <summary>
+    /// Builds the put of an object that was read from its key before the transaction. It keeps the stored properties that the
+    /// object's type does not know.
+    /// </summary>
+    /// <exception cref="LoomException">Conflict, if the key has changed since <paramref name="origin"/>.</exception>
+    public static async ValueTask<Operation> ReplaceAsync<T>(
+        Reader reader,
+        byte[] key,
+        byte[] next,
+        LeaseId lease,
+        long origin,
+        ILoomSerializer<T> serializer
     )
     {
-        byte[] bytes = KeyText.Bytes(key);
-        writer.ThrowIfInTransaction();
-        return await SharedLeases
-            .WriteAsync(writer.Store, "", timeToLive, lease => writer.Keys.PutAsync(bytes, value, lease, ct), ct)
-            .ConfigureAwait(false);
+        await RecordOrigins.RequireCurrentAsync(reader, key, origin).ConfigureAwait(false);
+        KeyValue? old = await MapWrites.ReadOldAsync(reader, key).ConfigureAwait(false);
+        return new PutOperation(key, serializer.Keep(KeyText.Of(key), old?.Value ?? default, next)) { Lease = lease };
     }
 
     /// <summary>
@@ -160,6 +176,38 @@ internal static class PlainRecords
         {
             throw TypedErrors.Overflow(key, amount);
         }
+    }
+
+    /// <summary>Serializes a value now, and returns the function that stores it with a lease.</summary>
+    private static Func<LeaseId, Task<Revision>> PreparePut<T>(Writer writer, string key, T value, CancellationToken ct)
+    {
+        ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(writer.Store);
+        byte[] next = serializer.WriteRecord(value);
+        byte[] name = KeyText.Bytes(key);
+        long origin = RecordOrigins.Of(writer.Store, name, value);
+        return origin == RecordOrigins.None ? lease => writer.Keys.PutAsync(name, next, lease, ct) : PutIfCurrentAsync;
+
+        async Task<Revision> PutIfCurrentAsync(LeaseId lease)
+        {
+            CommitLoop loop = writer.Loop with { Key = name };
+            Revision written = await loop.RunAsync(AddAsync, ct).ConfigureAwait(false);
+            RecordOrigins.Note(writer.Store, name, value, written);
+            return written;
+
+            async ValueTask AddAsync(LoomTransaction t) =>
+                t.Add(await ReplaceAsync(t.Reader, name, next, lease, origin, serializer).ConfigureAwait(false));
+        }
+    }
+
+    private static async Task<Revision> PutWithSharedLeaseAsync(
+        Writer writer,
+        TimeSpan timeToLive,
+        Func<LeaseId, Task<Revision>> put,
+        CancellationToken ct
+    )
+    {
+        writer.ThrowIfInTransaction();
+        return await SharedLeases.WriteAsync(writer.Store, "", timeToLive, put, ct).ConfigureAwait(false);
     }
 
     private sealed class Buffers

@@ -62,6 +62,14 @@ internal static class TypedErrors
             $"Other writers changed {KeyText.Show(key)} first, in each of {attempts} attempts. Nothing was applied. Try again, or spread the writes over more keys."
         );
 
+    public static LoomException Stale(string key, bool isDeleted) =>
+        new(
+            LoomErrorCode.Conflict,
+            isDeleted
+                ? $"The record {KeyText.Show(key)} was deleted after this object was read, and the put would bring it back. Nothing was applied. Make your change in the function of UpdateAsync, which gets the current value, or null. To create the record again, call UpdateAsync(key, _ => value)."
+                : $"The record {KeyText.Show(key)} has changed since this object was read, and the put would undo that change. Nothing was applied. Make your change in the function of UpdateAsync, which gets the current value. To overwrite the record deliberately, call UpdateAsync(key, _ => value)."
+        );
+
     public static LoomException AlwaysCompacted() =>
         new(
             LoomErrorCode.Conflict,

@@ -42,7 +42,10 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
         try
         {
             TKey key = readKey(change.KeyValue);
-            TValue? value = change.Kind == WatchEventKind.Put ? readValue(change.KeyValue) : default;
+            TValue? value =
+                change.Kind == WatchEventKind.Put
+                    ? RecordOrigins.NoteRead(store, change.KeyValue, readValue(change.KeyValue))
+                    : default;
             return new(change.Kind, key, value, Previous(key, change), change.KeyValue.ModRevision);
         }
         catch (LoomException error) when (IsUnreadable(error))

@@ -45,7 +45,8 @@ internal static class Updates
     )
     {
         T next = default!;
-        await (writer.Loop with { Key = key }).RunAsync(AddAsync, ct).ConfigureAwait(false);
+        Revision written = await (writer.Loop with { Key = key }).RunAsync(AddAsync, ct).ConfigureAwait(false);
+        RecordOrigins.NoteWrite(writer.Store, key, next, written);
         return next;
 
         async ValueTask AddAsync(LoomTransaction t)

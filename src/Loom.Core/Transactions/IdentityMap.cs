@@ -139,6 +139,19 @@ internal sealed class IdentityMap(WriteList writes)
         }
     }
 
+    /// <summary>Returns each key with its object, unless a write without an object has replaced that.</summary>
+    public IEnumerable<(KeyRange Key, TrackedValue Value)> All()
+    {
+        foreach ((KeyRange key, Entry entry) in entries)
+        {
+            bool isReplaced = entry.First is not null && IsWrittenBetween(key, entry.Position, writes.Count);
+            for (TrackedValue? value = entry.First; value is not null && !isReplaced; value = value.Next)
+            {
+                yield return (key, value);
+            }
+        }
+    }
+
     /// <summary>Returns the error for the first object with a change that no put has stored, or null.</summary>
     public InvalidOperationException? FindLostChange()
     {

@@ -18,11 +18,20 @@ internal abstract class TrackedValue
     /// <summary>Whether a read has created the value. Otherwise it is the application's, and may outlive the run.</summary>
     public bool IsFromStore { get; set; }
 
+    /// <summary>
+    /// Whether the value stands for its record after the commit, although no read of this run has created it. A later put
+    /// of it must then not undo other writes.
+    /// </summary>
+    public bool IsBoundToKey { get; init; }
+
     /// <summary>The value of the same key that the function has read as another type, or null.</summary>
     public TrackedValue? Next { get; set; }
 
     /// <summary>Returns whether both values have the same declared type and format, so that one can replace the other.</summary>
     public abstract bool HasTypeOf(TrackedValue other);
+
+    /// <summary>Notes that the value was that of a key at a revision.</summary>
+    public abstract void NoteOrigin(ILoomStore store, ReadOnlySpan<byte> key, Revision revision);
 
     /// <summary>Compares the value with the state that it had when it was read or put.</summary>
     /// <returns>What has changed, such as <c>Account.Balance</c>, or null if nothing has.</returns>

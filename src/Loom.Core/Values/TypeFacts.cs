@@ -78,6 +78,10 @@ internal static class TypeFacts
     /// </summary>
     public static FieldInfo[] InstancesOf(Type type) => KnownInstances.GetValue(type, FindInstances);
 
+    /// <summary>Returns the objects that a type keeps of itself in static fields, such as <c>ImmutableList.Empty</c>.</summary>
+    public static object?[] ConstantsOf(Type type) =>
+        Array.ConvertAll(ConstantFieldsOf(type), field => field.GetValue(null));
+
     /// <summary>
     /// Whether two objects of a type with the same state are equal, as two numbers or two records are.
     /// </summary>
@@ -108,12 +112,18 @@ internal static class TypeFacts
     [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = StateField.KeptByProps)]
     private static FieldInfo[] FindInstances(Type type)
     {
-        const BindingFlags Statics =
-            BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.FlattenHierarchy;
-        FieldInfo[] instances = Array.FindAll(type.GetFields(Statics), one =>
-            one.IsInitOnly && one.FieldType != typeof(object) && one.FieldType.IsAssignableFrom(type)
-        );
+        FieldInfo[] instances = ConstantFieldsOf(type);
         bool equalsByReference = type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType == typeof(object);
         return instances.Length > 1 && equalsByReference ? instances : [];
+    }
+
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = StateField.KeptByProps)]
+    private static FieldInfo[] ConstantFieldsOf(Type type)
+    {
+        const BindingFlags Statics =
+            BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.FlattenHierarchy;
+        return Array.FindAll(type.GetFields(Statics), one =>
+            one.IsInitOnly && one.FieldType != typeof(object) && one.FieldType.IsAssignableFrom(type)
+        );
     }
 }

@@ -163,7 +163,8 @@ public sealed partial class UnknownMemberTests
         ILoomStore store = SuiteStore.Open();
         LoomMap<string, Site> map = new(store, "m");
         await store.PutAsync(Key, Stored);
-        Site site = (await map.GetAsync("k"))!;
+        await store.PutAsync("copy", Stored);
+        Site site = (await store.GetAsync<Site>("copy"))!;
         await (
             way switch
             {

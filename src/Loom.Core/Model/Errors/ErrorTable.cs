@@ -252,8 +252,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.Conflict,
             "conflict",
-            "Other writers changed what the transaction has read, before it was applied.",
-            "Try again, or spread the writes over more keys."
+            "Other writers changed what the transaction has read before it was applied, or the record of an object that you have read and then put.",
+            "Try the transaction again, or spread the writes over more keys. Replace a read and a put with UpdateAsync."
         ),
         new(
             LoomErrorCode.UnreadableRecord,

@@ -93,6 +93,7 @@ internal sealed class CommitCall : IDisposable
         {
             commit.Error?.Throw();
             reads.NoteCommitted();
+            RecordOrigins.NoteCommit(reads, revision.Value, hasWritten: !commit.IsEmpty);
         }
 
         return revision;

@@ -206,7 +206,11 @@ public sealed partial class LoomTransaction
         string id = map.Layout.IdOf(key);
         NewRecord next = map.Layout.Prepare(id, value);
         LeaseId lease = LeaseFor(map.Name, timeToLive ?? TimeSpan.MaxValue);
-        TrackedRecord<TValue> tracked = new(value, map.Layout.Serializer) { Bytes = next.Bytes };
+        TrackedRecord<TValue> tracked = new(value, map.Layout.Serializer)
+        {
+            Bytes = next.Bytes,
+            IsBoundToKey = RecordOrigins.FollowsWrite(Reads.Store, map.Layout.KeyOf(id), value),
+        };
         lock (Reads.Gate)
         {
             Plan(reader => MapWrites.InsertAsync(map.Layout, reader, id, next, lease));
@@ -298,10 +302,24 @@ public sealed partial class LoomTransaction
         ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
         byte[] name = KeyText.Bytes(key);
         byte[] next = serializer.WriteRecord(value);
+        long origin = RecordOrigins.Of(Reads.Store, name, value);
         lock (Reads.Gate)
         {
-            Put(name, next, lease, serializer is IKeepsUnknown ? old => serializer.Keep(key, old, next) : null);
-            NotePut(KeyRange.Single(name), new TrackedRecord<T>(value, serializer) { Bytes = next });
+            if (!MayBeStale(origin, BasisOf(name)))
+            {
+                Put(name, next, lease, serializer is IKeepsUnknown ? old => serializer.Keep(key, old, next) : null);
+            }
+            else
+            {
+                Plan(reader =>
+                    PlainRecords.ReplaceAsync(reader, name, next, lease ?? LeaseId.None, origin, serializer)
+                );
+            }
+
+            NotePut(
+                KeyRange.Single(name),
+                new TrackedRecord<T>(value, serializer) { Bytes = next, IsBoundToKey = origin != RecordOrigins.None }
+            );
         }
     }
 
@@ -309,7 +327,13 @@ public sealed partial class LoomTransaction
     {
         string id = map.IdOf(key);
         byte[] name = map.KeyOf(id);
+        long origin = RecordOrigins.Of(Reads.Store, name, value);
         NewRecord next = map.Prepare(id, value, BasisOf(name));
+        if (MayBeStale(origin, next.Basis))
+        {
+            next = next with { Origin = origin };
+        }
+
         lock (Reads.Gate)
         {
             if (!TryUpdateAtOnce(map, id, name, next, lease))
@@ -317,9 +341,20 @@ public sealed partial class LoomTransaction
                 Write(map, id, next, lease);
             }
 
-            NotePut(KeyRange.Single(name), new TrackedRecord<TValue>(value, map.Serializer) { Bytes = next.Bytes });
+            NotePut(
+                KeyRange.Single(name),
+                new TrackedRecord<TValue>(value, map.Serializer)
+                {
+                    Bytes = next.Bytes,
+                    IsBoundToKey = origin != RecordOrigins.None,
+                }
+            );
         }
     }
+
+    /// <summary>Returns whether the put of an object needs a read of its key, because no read of this run shows that it is current.</summary>
+    private static bool MayBeStale(long origin, long basis) =>
+        origin != RecordOrigins.None && (basis == 0 || basis > origin);
 
     /// <summary>Adds the usual update, whose old record the run still has, without the cost of a second read.</summary>
     private bool TryUpdateAtOnce<TKey, TValue>(
@@ -332,7 +367,7 @@ public sealed partial class LoomTransaction
     {
         if (
             map.HasUnlistedRecords
-            || next.Basis == 0
+            || next is { Basis: 0 } or { Origin: not RecordOrigins.None }
             || map.Shape.SeenIn(Reads.Store) is not { } seen
             || Reads.RecallUnwritten(KeyRange.Single(key)) is not { } old
         )
@@ -364,7 +399,7 @@ public sealed partial class LoomTransaction
     internal void Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, LeaseId? lease)
     {
         // The write needs no read if it is no update, and the run has already read a version key that allows that.
-        if (map.Version == 1 && next is not { Basis: not 0 } && IsKnownToBeBlind(map))
+        if (map.Version == 1 && next is null or { Basis: 0, Origin: RecordOrigins.None } && IsKnownToBeBlind(map))
         {
             NoteWrite(map.Indexes);
             Add(map.WriteOf(id, next, lease));

@@ -9,8 +9,8 @@ internal sealed class TrackedRecord<T>(T value, ILoomSerializer<T> serializer) :
 {
     private static readonly bool IsImmutableType = ObjectChanges.IsImmutable(typeof(T));
 
-    // A caller may reuse or free the memory of bytes and JSON after a put. And an object comes back as another type.
-    private static readonly bool IsShareableType =
+    /// <summary>False for bytes and JSON, whose memory a caller may reuse, and for an object, which comes back as another type.</summary>
+    public static bool IsShareableType { get; } =
         RawBytes<T>.Instance is null
         && typeof(T) != typeof(object)
         && typeof(T) != typeof(JsonElement)
@@ -40,6 +40,9 @@ internal sealed class TrackedRecord<T>(T value, ILoomSerializer<T> serializer) :
 
     public override bool HasTypeOf(TrackedValue other) =>
         other is TrackedRecord<T> typed && typed.Serializer.GetType() == serializer.GetType();
+
+    public override void NoteOrigin(ILoomStore store, ReadOnlySpan<byte> key, Revision revision) =>
+        RecordOrigins.Note(store, key, value, revision);
 
     public override string? FindChange() =>
         CanChange(value) && ObjectChanges.Find(FormatOf(serializer), value!, Bytes, CreateCopy) is { } path

@@ -11,7 +11,9 @@ internal static class Tracking
     /// <summary>Returns the value of a plain key that was read, or the default if <paramref name="pair"/> is null.</summary>
     public static T? ValueOf<T>(this Reader reader, ILoomSerializer<T> serializer, string key, KeyValue? pair)
     {
-        T? value = pair is null ? default : serializer.Read(key, pair.Value);
+        T? value = pair is null
+            ? default
+            : RecordOrigins.NoteRead(reader.Store, pair, serializer.Read(key, pair.Value));
         if (reader.At is null)
         {
             return value;
@@ -34,7 +36,7 @@ internal static class Tracking
             return reader.At is null ? default : Exchange<TValue>(reader, map.KeyOf(id), null);
         }
 
-        TValue value = map.ReadValue(id, pair);
+        TValue value = RecordOrigins.NoteRead(reader.Store, pair, map.ReadValue(id, pair));
         return reader.At is null ? value : reader.Track(map, pair, value);
     }
 
@@ -67,7 +69,11 @@ internal static class Tracking
             {
                 run.NotePut(
                     KeyRange.Single(key),
-                    new TrackedRecord<T>(value, serializer) { Bytes = bytes },
+                    new TrackedRecord<T>(value, serializer)
+                    {
+                        Bytes = bytes,
+                        IsBoundToKey = RecordOrigins.FollowsWrite(reader.Store, key, value),
+                    },
                     at.Count + 1
                 );
             }
