@@ -1,3 +1,4 @@
+using System.CodeDom.Compiler;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -76,10 +77,10 @@ internal static class IdShapes
         {
             Property = only.Property,
         };
-        return IgnoresCase(conversion)
+        return conversion.ValueType == typeof(string) && HasHandWrittenEquals(type)
             ? throw Refusal(
                 type,
-                "ignores case in Equals, so equal ids would get different records unless toValue returns lower case"
+                "has its own Equals, which may ignore case. Equal ids would then get different records, unless toValue returns lower case. In a query, compare the property that holds its value"
             )
             : conversion;
     }
@@ -105,29 +106,14 @@ internal static class IdShapes
         RuntimeFeature.IsDynamicCodeSupported
         && type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType == typeof(object);
 
-    /// <summary>
-    /// Returns whether an id that wraps a string ignores case in <c>Equals</c>, but keeps it in its value. The test
-    /// uses an email address, because such ids often are one, and their constructors check that.
-    /// </summary>
-    private static bool IgnoresCase(IdConversion conversion)
-    {
-        if (conversion.ValueType != typeof(string))
-        {
-            return false;
-        }
-
-        try
-        {
-            object lower = conversion.FromValue("ann@example.com");
-            object upper = conversion.FromValue("ANN@example.com");
-            return lower.Equals(upper) && !Equals(conversion.ToValue(lower), conversion.ToValue(upper));
-        }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
-        {
-            // The constructor refuses the sample, with an exception of its choice.
-            return false;
-        }
-    }
+    /// <summary>Returns whether a type is known to have an <c>Equals</c> that neither the compiler nor a source generator has written.</summary>
+    private static bool HasHandWrittenEquals(Type type) =>
+        RuntimeFeature.IsDynamicCodeSupported
+        && !type.IsDefined(typeof(GeneratedCodeAttribute))
+        && type.GetMethod(nameof(Equals), [type]) is { } equals
+        && equals.DeclaringType!.Assembly != typeof(object).Assembly
+        && !equals.IsDefined(typeof(CompilerGeneratedAttribute))
+        && !equals.IsDefined(typeof(GeneratedCodeAttribute));
 
     private static NotSupportedException Refusal(Type type, string reason) =>
         new(

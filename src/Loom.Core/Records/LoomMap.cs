@@ -44,7 +44,8 @@ public partial class LoomMap<
     /// </summary>
     /// <exception cref="ArgumentException">A part of the name between slashes is empty, r or i, or begins with a
     /// dot.</exception>
-    /// <exception cref="NotSupportedException"><typeparamref name="TKey"/> cannot be a key.</exception>
+    /// <exception cref="NotSupportedException"><typeparamref name="TKey"/> cannot be a key. Or
+    /// <typeparamref name="TValue"/> has a navigation, a concurrency token, or a private field that may be a cache.</exception>
     public LoomMap(ILoomStore store, string name, ILoomSerializer<TValue> serializer, LoomMapOptions? options = null)
         : this(Writer.Of(store), Describe(name, serializer, options ?? new LoomMapOptions())) { }
 

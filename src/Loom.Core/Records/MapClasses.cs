@@ -8,6 +8,9 @@ internal interface IHasShape
 {
     /// <summary>The shape of the values. It is the same object for the same class and options.</summary>
     ValueShape Shape { get; }
+
+    /// <summary>The members of the values, or null if they are no JSON or have none.</summary>
+    JsonMemberNames? Names => null;
 }
 
 /// <summary>The class that reads an older version. They form a linked list, because that is compared by value.</summary>
@@ -32,6 +35,12 @@ internal sealed record MapClasses(
     ReadClass? Upgrades
 )
 {
+    /// <summary>The ids of the map object's indexes, in lines, so that they are compared by value.</summary>
+    public string IndexIds { get; init; } = "";
+
+    /// <summary>The stored names of the members that those indexes read, in lines.</summary>
+    public string IndexedMembers { get; init; } = "";
+
     /// <summary>Returns an error for each reason why these classes may not use a map with this stored shape.</summary>
     /// <param name="stored">The stored shape.</param>
     /// <param name="map">The name of the map, for the errors.</param>
@@ -39,7 +48,11 @@ internal sealed record MapClasses(
     public IEnumerable<LoomException> RefusalsBy(MapShape stored, string map, bool writes) =>
         writes && stored.Table is not null ? [Refusals.OfTable(KeyText.Bytes(map))]
         : IsOutdatedBy(stored) ? [ShapeErrors.Outdated(map, stored.WrittenVersion)]
-        : [.. RefusalsOfUpgrades(stored, map), .. ToShape().RefusalsBy(stored, map, writes)];
+        :
+        [
+            .. RefusalsOfUpgrades(stored, map),
+            .. ToShape().RefusalsBy(stored, map, writes, IndexedMembers.Split('\n')),
+        ];
 
     /// <summary>Returns the stored names of the members that some older version does not have in the same place.</summary>
     public IEnumerable<string> MembersOfUpgrades()
@@ -52,6 +65,33 @@ internal sealed record MapClasses(
 
         return names;
     }
+
+    /// <summary>Returns the defaults that the classes must take from a stored shape, for each version that they read.</summary>
+    public KeptDefaults DefaultsIn(MapShape stored) =>
+        new(
+            from version in stored.Versions
+            let own = version.Key == Version ? Records : Upgrades?.Find(version.Key)?.Records
+            where own?.Format == version.Value.Format
+            from kept in KeptDefault.AllOf(version.Value, own)
+            select (version.Key, kept)
+        );
+
+    /// <summary>
+    /// Returns whether a stored index belongs to a server of an older version, and would silently miss the records that these
+    /// classes write, because it reads a member that they no longer have.
+    /// </summary>
+    public bool Blinds(StoredIndex index, MapShape stored) =>
+        index.VerifiedVersion < Version
+        && !IndexIds.Split('\n').Contains(index.Id)
+        && MovedMembers(stored).Any(name => index.Definition.Selector.Has(term => term.Name == name));
+
+    /// <summary>Returns the stored names of the members of older versions that the records which these classes write lack.</summary>
+    public IEnumerable<string> MovedMembers(MapShape stored) =>
+        from version in stored.Versions
+        where version.Key < Version && OlderVersion is null && Records is not null
+        from place in new ShapeUnion(version.Value, Records!).Shared
+        from member in place.LackingMembers
+        select member.Name;
 
     public MapShape ToShape()
     {

@@ -49,6 +49,7 @@ internal sealed partial class MapLayout<TKey, TValue>
         );
         IndexLayout index = new(new(name, type, isUnique, selector), translator.Checks, ValuesOfStored);
         Indexes.Add(index);
+        Shape.Reset();
         return index;
     }
 
@@ -78,6 +79,7 @@ internal sealed partial class MapLayout<TKey, TValue>
         for (int i = 0; i < indexed.Length; i++)
         {
             indexed[i] = Evaluate(indexes[i], id, bytes);
+            indexes[i].RequireNamedEnums(id, bytes);
         }
 
         RequireSmall(id, indexed);

@@ -19,6 +19,7 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
     private readonly Lock gate = new();
     private readonly byte[] recordPrefixBytes;
     private readonly Func<string, TKey> readKey;
+    private readonly bool keyIsId;
     private RecordFormat<TValue> format;
 
     public MapLayout(
@@ -42,6 +43,7 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
             );
         }
 
+        MapClassRules<TValue>.Require(name, serializer);
         Name = name;
         Keys = keys;
         RecordPrefix = name + "/r/";
@@ -53,7 +55,7 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
         recordPrefixBytes = Indexes.Keys.Record([]);
         format = new(options.ChecksShape && serializer is JsonValues<TValue> json ? json.WithShape : serializer);
         this.readKey = readKey;
-        Navigations.NoteMap(typeof(TValue), name);
+        keyIsId = options.KeyIsId;
         Parameters = new(typeof(TKey), typeof(TValue), PlainContractOf(format.Serializer));
     }
 
@@ -141,6 +143,11 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
     public NewRecord Prepare(string id, TValue value, long basis = 0)
     {
         byte[] bytes = format.Serializer.WriteRecord(value);
+        if (keyIsId)
+        {
+            RecordIdCheck<TKey, TValue>.Require(Name, id, value);
+        }
+
         return new(bytes, IndexedValuesOf(id, bytes), basis);
     }
 
@@ -218,7 +225,8 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
         return version == Version ? (format.Serializer as IKeepsUnknown)?.FirstUnknown(bytes) : null;
     }
 
-    public TValue ReadValue(string id, KeyValue record) => format.Read(new(RecordPrefix, id), record.Value);
+    public TValue ReadValue(string id, KeyValue record) =>
+        format.Read(new(RecordPrefix, id), record.Value, Shape.Defaults);
 
     private MapClasses DescribeClasses() =>
         new(
@@ -230,5 +238,15 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
             format.Upgrades.Aggregate(default(ReadClass), static (rest, one) =>
                 new(one.Version, one.Class?.Shape, rest)
             )
-        );
+        )
+        {
+            IndexIds = string.Join('\n', Indexes.Added.Select(index => index.Id)),
+            IndexedMembers = string.Join(
+                '\n',
+                Indexes
+                    .Added.SelectMany(index => index.Definition.Selector.Terms())
+                    .Select(term => term.Name)
+                    .OfType<string>()
+            ),
+        };
 }

@@ -21,12 +21,18 @@ internal sealed record RecordFormat<TValue>(ILoomSerializer<TValue> Serializer)
 
     public Upgrade? UpgradeOf(int version) => Array.Find(Upgrades, one => one.Version == version);
 
-    public TValue Read(KeyName key, ReadOnlyMemory<byte> stored)
+    public TValue Read(KeyName key, ReadOnlyMemory<byte> stored, KeptDefaults defaults)
     {
         (int version, ReadOnlyMemory<byte> bytes) = RecordVersion.Split(stored);
         if (version > Version)
         {
             throw TypedErrors.NewerRecord(key.ToString(), version, Version);
+        }
+
+        if (!defaults.IsEmpty)
+        {
+            IHasShape? reader = version == Version ? Serializer as IHasShape : UpgradeOf(version)?.Class;
+            bytes = defaults.Fill(version, reader?.Names, bytes);
         }
 
         return version == Version ? Serializer.Read(key, bytes) : Upgraded(key.ToString(), version, bytes);

@@ -20,7 +20,11 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
     private readonly byte[] versionKey = new MapKeys(map).Version;
     private volatile Result? last;
     private volatile SeenShape? seen;
+    private volatile KeptDefaults defaults = KeptDefaults.None;
     private Task? recording;
+
+    /// <summary>The defaults that a read must take from the stored shape. They are known once a comparison has allowed that read.</summary>
+    public KeptDefaults Defaults => defaults;
 
     /// <summary>What this process has last seen of the stored shape, or null if it has not looked yet.</summary>
     public SeenShape? Seen => seen;
@@ -134,6 +138,7 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
     /// </summary>
     private async Task<bool> TryAnnounceAsync(ILoomStore store, MapShape stored, CancellationToken ct)
     {
+        await DropBlindIndexesAsync(store, stored, ct).ConfigureAwait(false);
         VersionKey key = default;
         if (stored.Stamp is { } stamp)
         {
@@ -170,6 +175,33 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         return true;
     }
 
+    /// <summary>
+    /// Drops the indexes of older versions that would miss this version's records. A server that still has such an index then scans,
+    /// and gets an error at the first new record instead of a short list.
+    /// </summary>
+    private async Task DropBlindIndexesAsync(ILoomStore store, MapShape stored, CancellationToken ct)
+    {
+        if (!classes.MovedMembers(stored).Any())
+        {
+            return;
+        }
+
+        MapKeys keys = new(map);
+        RangeResult catalog = await store
+            .RangeAsync(StoredIndex.Query(keys.Records), ReadConsistency.Linearizable, ct)
+            .ConfigureAwait(false);
+        Operation[] drops =
+        [
+            .. from index in StoredIndex.ReadAll(catalog)
+            where classes.Blinds(index, stored)
+            select IndexOperation.Of(IndexAction.Drop, keys, index.Id),
+        ];
+        if (drops.Length > 0)
+        {
+            await store.TransactAsync(new([], drops, []), null, ct).ConfigureAwait(false);
+        }
+    }
+
     private SeenShape See(VersionKey key, MapShape? stored) =>
         Remember(new(key, own.UnknownIn(stored)) { Stamp = stored?.Stamp });
 
@@ -202,6 +234,7 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         if (stored is not null)
         {
             ShapeErrors.ThrowIfAny(classes.RefusalsBy(stored, map, writes: use == ShapeUse.Write));
+            defaults = classes.DefaultsIn(stored);
         }
 
         // A table's shape includes no class, so its model may change at any time.

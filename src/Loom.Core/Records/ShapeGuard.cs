@@ -27,6 +27,9 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
 
     public bool IsEnabled => isEnabled;
 
+    /// <inheritdoc cref="ShapeCheck.Defaults"/>
+    public KeptDefaults Defaults => last?.Item2.Defaults ?? KeptDefaults.None;
+
     /// <summary>Returns the shape of the map object's own classes.</summary>
     public MapShape Describe() => describe().ToShape();
 
@@ -40,7 +43,7 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     /// <summary>Describes the classes now, which the first call would otherwise do.</summary>
     public void Prepare() => _ = isEnabled ? describe() : null;
 
-    /// <summary>Makes the next call look at the classes again, because the map object has got another version.</summary>
+    /// <summary>Makes the next call look at the classes again, because the map object has got another version or index.</summary>
     public void Reset() => last = null;
 
     public bool Allows(ILoomStore store, ShapeUse use) => !isEnabled || CheckOf(store).Allows(use);
@@ -90,6 +93,12 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
 
         return Task.CompletedTask;
     }
+
+    /// <summary>Checks as <see cref="CheckReadAsync"/> does, but against the newest shape, whatever an earlier check has found.</summary>
+    public Task RecheckAsync(ILoomStore store, CancellationToken ct) =>
+        isEnabled
+            ? CheckOf(store).CompareAsync(store, ShapeUse.UseKeys, ReadConsistency.Linearizable, ct)
+            : Task.CompletedTask;
 
     /// <summary>Checks before a watch delivers a record. It retries through an outage, as the watch itself does.</summary>
     public Task CheckEventAsync(ILoomStore store, CancellationToken ct) =>

@@ -18,7 +18,6 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
 {
     private static readonly ConditionalWeakTable<JsonTypeInfo, ValueShape> Known = [];
 
-    /// <exception cref="NotSupportedException">The class has a private cache that would be stored.</exception>
     public static ValueShape Of(JsonTypeInfo contract) => Known.GetValue(contract, Measure);
 
     private static ValueShape Measure(JsonTypeInfo contract)
@@ -60,34 +59,13 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
         }
 
         JsonTypeInfo contract = FormerTypes.ContractOf(former, place.Contract.Options);
-        return
-            contract.Kind == JsonTypeInfoKind.None
-            && contract.Type != place.Contract.Type
-            && KeepsSample(contract, place.Contract)
+        return contract.Kind == JsonTypeInfoKind.None && contract.Type != place.Contract.Type
             ? DescribeValue(former, new(contract, place.IsQuoted)).Forms[0]
             : null;
     }
 
-    /// <summary>Tries a converter on a number or a GUID of the former type. Of a text, Loom cannot know which would be valid.</summary>
-    private static bool KeepsSample(JsonTypeInfo former, JsonTypeInfo next)
-    {
-        if (!HasOwnConverter(next) || !(TypeFacts.IsNumber(former.Type) || former.Type == typeof(Guid)))
-        {
-            return true;
-        }
-
-        try
-        {
-            JsonElement sample = JsonElement.Parse(former.Type == typeof(Guid) ? $"\"{Guid.AllBitsSet}\"" : "1");
-            return JsonElement.DeepEquals(sample, JsonSerializer.SerializeToElement(sample.Deserialize(next), next));
-        }
-        catch (Exception refusal) when (refusal is not OutOfMemoryException)
-        {
-            return false;
-        }
-    }
-
-    private static bool HasOwnConverter(JsonTypeInfo contract) =>
+    /// <summary>Returns whether code outside of System.Text.Json writes a value.</summary>
+    public static bool HasOwnConverter(JsonTypeInfo contract) =>
         contract.Converter.GetType().Assembly != typeof(JsonSerializer).Assembly;
 
     private static TypeShape DescribeValue(Type declared, JsonPlace place)
@@ -170,7 +148,6 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
     private MemberShape[] DescribeMembers(JsonTypeInfo owner)
     {
         JsonPropertyInfo[] state = [.. owner.Properties.Where(member => StateMembers.Has(member, owner))];
-        PrivateCaches.Refuse(owner);
         return Array.ConvertAll(state, member =>
         {
             JsonNumberHandling numbers = member.NumberHandling ?? owner.NumberHandling ?? owner.Options.NumberHandling;
@@ -187,6 +164,7 @@ internal sealed class JsonShapes : TypeTable<JsonPlace>
                 Type = PositionOf(held),
                 Source = member.AttributeProvider as MemberInfo,
                 Property = member,
+                OwnDefault = found,
                 IsRequired = found.IsRequired,
                 Default = found.IsRequired ? null : value,
                 MayBeMissing = IsLeftOut(member, value),

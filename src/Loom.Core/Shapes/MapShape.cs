@@ -44,7 +44,8 @@ internal sealed record MapShape(ValueShape Key, SortedDictionary<int, ValueShape
     /// <param name="stored">The stored shape.</param>
     /// <param name="map">The name of the map, for the errors.</param>
     /// <param name="writes">Whether the process wants to write. If not, it may lack members that other classes need.</param>
-    public IEnumerable<LoomException> RefusalsBy(MapShape stored, string map, bool writes)
+    /// <param name="indexed">The stored names of the members that the process's indexes read.</param>
+    public IEnumerable<LoomException> RefusalsBy(MapShape stored, string map, bool writes, string[] indexed)
     {
         int nextVersion = stored.Versions.Keys.Concat(Versions.Keys).Append(1).Max() + 1;
         return PairsWith(stored)
@@ -54,7 +55,10 @@ internal sealed record MapShape(ValueShape Key, SortedDictionary<int, ValueShape
                     pair.Own,
                     new(map, pair.Own.Format, nextVersion),
                     writes ? ClassUse.Write : ClassUse.Read
-                ).Refusals()
+                )
+                {
+                    Indexed = indexed,
+                }.Refusals()
             );
     }
 

@@ -1,3 +1,6 @@
+using System.Collections;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -5,81 +8,190 @@ using Loom.Core.Values;
 
 namespace Loom.Core.Shapes;
 
+/// <summary>How Loom knows the default of a property.</summary>
+internal enum DefaultSource
+{
+    /// <summary>An attribute or a parameter gives it, or it is that of the property's type.</summary>
+    Certain,
+
+    /// <summary>The parameterless constructor gives it, and may give another in another process, as with the present year.</summary>
+    Constructor,
+
+    /// <summary>It is that of the property's type, but a constructor that Loom cannot run may give new objects another value.</summary>
+    Assumed,
+}
+
 /// <summary>What a class reads from a record that lacks one of its properties.</summary>
-/// <remarks>
-/// It is found by reading sample records with the real serializer. The shape and each index take the default from here, so
-/// neither can have another one than the reader.
-/// </remarks>
+/// <remarks>The shape and each index take the default from here. It comes from declarations and from <see cref="BlankObjects"/>.</remarks>
 /// <param name="Json">The default, or null if there is no one value that each read gives.</param>
 /// <param name="IsRequired">Whether each record must have the property. Without it a read would fail, give another value each
 /// time, or put null into a reference that may not be null.</param>
+[UnconditionalSuppressMessage(
+    "Trimming",
+    "IL2026",
+    Justification = "A constructor that was trimmed gives no object a value."
+)]
 internal sealed record PropertyDefault(JsonElement? Json, bool IsRequired)
 {
     private static readonly ConditionalWeakTable<JsonPropertyInfo, PropertyDefault> Known = [];
 
     private static readonly PropertyDefault None = new(null, IsRequired: true);
 
-    /// <summary>The result for a class that refuses each sample, so that nothing is known.</summary>
+    /// <summary>The result for a default that the application's converter cannot write.</summary>
     private static readonly PropertyDefault NotKnown = new(null, IsRequired: false);
 
-    /// <summary>A value that each sample has, but that is no default until it is declared, because it may come from the clock.</summary>
-    public JsonElement? Undeclared { get; private init; }
+    public DefaultSource Source { get; private init; }
+
+    /// <summary>Whether a read gives the default only if the JSON has it, because the reader itself may set another value.</summary>
+    public bool MustBeFilled { get; private init; }
 
     public static PropertyDefault Of(JsonPropertyInfo member, JsonTypeInfo owner) =>
-        Known.GetValue(member, _ => Measure(member, owner));
+        Known.GetValue(member, _ => member.IsRequired ? None : TryMeasure(member, owner));
 
-    private static PropertyDefault Measure(JsonPropertyInfo member, JsonTypeInfo owner)
+    /// <summary>
+    /// Returns a value that the class gives new objects, and that an error can propose as the default: that of a constructor
+    /// parameter which a read does not use, or a time that two blank objects share. It returns null if there is none.
+    /// </summary>
+    public static JsonElement? ProposalFor(JsonPropertyInfo member, JsonTypeInfo owner)
     {
-        if (member.IsRequired)
+        object? value = ArgumentOf(member, new Constructors(owner.Type).Usual);
+        if (
+            StateMembers.IsDrawn(member)
+            && BlankObjects.TryRead(owner, BlankObjects.TryCreate(owner), member, out object? first)
+            && BlankObjects.TryRead(owner, BlankObjects.TryCreate(owner), member, out object? second)
+            && Equals(first, second)
+        )
         {
-            return None;
+            value = first;
         }
 
-        SampleObjects samples = new(owner);
-        if (samples.TryReadWithout(member) is not [var first, ..] objects)
-        {
-            return samples.TryReadWhole() is null ? NotKnown : None;
-        }
+        return value is null ? null : Certain(member, value).Json;
+    }
 
+    private static PropertyDefault TryMeasure(JsonPropertyInfo member, JsonTypeInfo owner)
+    {
         try
         {
-            JsonTypeInfo held = StateMembers.ContractOf(member);
-            JsonElement[] values = Array.ConvertAll(objects, one =>
-                JsonSerializer.SerializeToElement(member.Get!(one), held)
-            );
-            if (!Array.TrueForAll(values, value => JsonElement.DeepEquals(value, values[0])))
-            {
-                return None;
-            }
-
-            bool isDeclared = StateMembers.HasDeclaredDefault(member);
-            bool isForbiddenNull = member.Get!(first) is null && !member.IsGetNullable && !isDeclared;
-            return isDeclared || !MayComeFromClock(values[0])
-                ? new(values[0], isForbiddenNull)
-                : None with
-                {
-                    Undeclared = values[0],
-                };
+            return Measure(member, owner);
         }
         catch (Exception refusal) when (refusal is not OutOfMemoryException)
         {
-            // The application's getter or converter refuses an empty value.
             return NotKnown;
         }
     }
 
-    /// <summary>
-    /// Two reads cannot tell <c>DateTime.Today</c> or the Unix time from a constant. So a date or a number of that size must be
-    /// declared, unless it is an end of its range.
-    /// </summary>
-    private static bool MayComeFromClock(JsonElement value) =>
-        value.ValueKind switch
+    private static PropertyDefault Measure(JsonPropertyInfo member, JsonTypeInfo owner)
+    {
+        bool storesFields = owner.Options.TypeInfoResolver is StateResolver && StateContract.Covers(owner);
+        Constructors constructors = new(owner.Type);
+        if (!storesFields && ContextState.TryFindDeclared(member, out object? declared))
         {
-            JsonValueKind.Object => value.EnumerateObject().Any(member => MayComeFromClock(member.Value)),
-            JsonValueKind.Array => value.EnumerateArray().Any(MayComeFromClock),
-            JsonValueKind.String => value.TryGetDateTime(out DateTime date) && date.Year is > 1970 and < 9999,
-            JsonValueKind.Number => value.TryGetInt64(out long number)
-                && number is (> 1_700_000_000 and < int.MaxValue) or (> 1_700_000_000_000 and < 1000L * int.MaxValue),
-            _ => false,
+            return Certain(member, declared);
+        }
+
+        if (!storesFields && member.AssociatedParameter is { } parameter)
+        {
+            return Certain(member, parameter.DefaultValue);
+        }
+
+        if (
+            storesFields
+            && !StateMembers.HasDeclaredDefault(member)
+            && constructors.Marked is { } marked
+            && ArgumentOf(member, [marked]) is { } argument
+        )
+        {
+            return Certain(member, argument);
+        }
+
+        if (!BlankObjects.TryRead(owner, BlankObjects.TryCreate(owner), member, out object? value))
+        {
+            return Unseen(member, value: null, runsConstructor: true);
+        }
+
+        if (StateMembers.HasDeclaredDefault(member))
+        {
+            return Certain(member, value);
+        }
+
+        if (constructors.HasParameterless)
+        {
+            return Constructed(member, owner, value);
+        }
+
+        bool isArgument =
+            StateMembers.IsMandatory(member)
+            || TypeFacts.IsOfRuntime(owner.Type)
+            || constructors.Usual.All(one => Array.Exists(one.GetParameters(), each => Binds(each, member)));
+
+        // A context creates a struct without calling its constructor, and so without the defaults of its parameters.
+        bool skipsDefault = ArgumentOf(member, constructors.Usual) is { } skipped && !skipped.Equals(value);
+        return isArgument && !skipsDefault
+            ? Certain(member, value)
+            : Unseen(member, value, storesFields && constructors.Marked is not null);
+    }
+
+    private static bool Binds(ParameterInfo parameter, JsonPropertyInfo member) =>
+        Constructors.Binds(parameter, JsonFaults.NameOf(member).TrimStart('_'))
+        || Constructors.Binds(parameter, member.Name);
+
+    /// <summary>Returns the default of the constructor parameter for a member, or null if there is none.</summary>
+    private static object? ArgumentOf(JsonPropertyInfo member, IEnumerable<ConstructorInfo> constructors) =>
+        constructors
+            .SelectMany(one => one.GetParameters())
+            .Where(one => Binds(one, member))
+            .Select(Constructors.DefaultOf)
+            .FirstOrDefault(member.PropertyType.IsInstanceOfType);
+
+    private static PropertyDefault Certain(JsonPropertyInfo member, object? value)
+    {
+        bool isForbiddenNull =
+            value is null
+            && !member.PropertyType.IsValueType
+            && !member.IsGetNullable
+            && !StateMembers.HasDeclaredDefault(member);
+        JsonElement json = JsonSerializer.SerializeToElement(
+            value ?? TypeFacts.ZeroOf(member.PropertyType),
+            StateMembers.ContractOf(member)
+        );
+        return new(json, isForbiddenNull);
+    }
+
+    private static PropertyDefault Constructed(JsonPropertyInfo member, JsonTypeInfo owner, object? value)
+    {
+        PropertyDefault first = Certain(member, value);
+        _ = BlankObjects.TryRead(owner, BlankObjects.TryCreate(owner), member, out object? again);
+        if (!JsonElement.DeepEquals(first.Json!.Value, Certain(member, again).Json!.Value))
+        {
+            return None;
+        }
+
+        bool isEmpty =
+            value is null or "" or ICollection { Count: 0 }
+            || RuntimeHelpers.Equals(value, TypeFacts.ZeroOf(member.PropertyType));
+        return isEmpty ? first : first with { Source = DefaultSource.Constructor };
+    }
+
+    /// <summary>No attribute can hold an object or a collection, so those are null or empty without a declaration.</summary>
+    private static PropertyDefault Unseen(JsonPropertyInfo member, object? value, bool runsConstructor)
+    {
+        JsonTypeInfoKind kind = StateMembers.ContractOf(member).Kind;
+        if (
+            kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary
+            && (value is not null || !member.IsGetNullable)
+        )
+        {
+            return new(JsonElement.Parse(kind == JsonTypeInfoKind.Enumerable ? "[]" : "{}"), IsRequired: false)
+            {
+                MustBeFilled = runsConstructor || value is null,
+            };
+        }
+
+        bool canBeDeclared = member.PropertyType.IsValueType || member.PropertyType == typeof(string);
+        return Certain(member, value) with
+        {
+            Source = canBeDeclared ? DefaultSource.Assumed : DefaultSource.Certain,
+            MustBeFilled = runsConstructor,
         };
+    }
 }

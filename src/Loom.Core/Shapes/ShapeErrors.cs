@@ -184,17 +184,26 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     public LoomException NoDefault(SharedPlace place, MemberShape member, string? stored)
     {
         bool isExplicit = member.Source?.IsDefined(typeof(JsonRequiredAttribute)) == true;
-        string fix = isExplicit ? "Remove its [JsonRequired]" : GiveDefault(place, member, DefaultValues.Parse(stored));
+        string fix =
+            isExplicit ? "Remove its [JsonRequired]"
+            : stored is null ? AskForDefault(place, member)
+            : SourceLines.GiveDefault(member, NameOf(place, member), DefaultValues.Parse(stored));
         return Refuse(
             $"may have records without {NameOf(place, member)}, and that property has no constant default. They would fail, or get a value that the class does not mean",
             $"{(stored is null ? UnlessRenamed(place) : "")}{fix}. {FillOlderRecords(place, member)}"
         );
     }
 
-    public LoomException UnseenInitializer(SharedPlace place, MemberShape member, JsonElement value) =>
+    public LoomException UnknownDefault(SharedPlace place, MemberShape member) =>
         Refuse(
-            $"may have records without {NameOf(place, member)}. They would be read as {member.Default}, and not as {value.GetRawText()}, because a read runs no constructor that has parameters",
-            $"{UnlessRenamed(place)}Say which value they have. For {value.GetRawText()}: {SourceLines.GiveDefault(member, NameOf(place, member), value)}. {FillOlderRecords(place, member)}"
+            $"may have records without {NameOf(place, member)}. Loom cannot know its default, because {NameOf(place)} has no parameterless constructor, and Loom runs no other to see what it gives",
+            $"{UnlessRenamed(place)}{AskForDefault(place, member)}. {FillOlderRecords(place, member)}"
+        );
+
+    public LoomException IndexedDefault(SharedPlace place, MemberShape member) =>
+        Refuse(
+            $"may have records without {NameOf(place, member)}, which an index reads. An index needs a constant default, and Loom cannot know whether the constructor always gives {member.Default}",
+            $"{UnlessRenamed(place)}{SourceLines.GiveDefault(member, NameOf(place, member), DefaultValues.Parse(member.Default))}"
         );
 
     public LoomException OtherDefault(SharedPlace place, MemberShape member, string stored) =>
@@ -240,19 +249,23 @@ internal sealed class ShapeErrors(string map, string format, int? nextVersion)
     private static string FillOlderRecords(SharedPlace place, MemberShape member) =>
         $"To give those records real values once no old server is left, call `await map.UpdateInStepsAsync(record => ..., name: \"fill-{NameOf(place, member)}\")`";
 
-    /// <summary>Returns the advice for a member without a default. It keeps a value that the class's own code gives that member.</summary>
-    private static string GiveDefault(SharedPlace place, MemberShape member, JsonElement? stored)
+    /// <summary>Returns the advice for a member without a known default. It keeps a value that the class is seen to give that member.</summary>
+    private static string AskForDefault(SharedPlace place, MemberShape member)
     {
         string name = NameOf(place, member);
         JsonPropertyInfo property = member.Property!;
-        if (stored is not null || !TypeFacts.IsScalar(property.PropertyType) || place.Own.Source is not { } owner)
+        JsonElement? seen = place.Own.Source is { } owner
+            ? PropertyDefault.ProposalFor(property, property.Options.GetTypeInfo(owner))
+            : null;
+        string give = SourceLines.GiveDefault(member, name, seen ?? DefaultValues.Parse(member.Default));
+        if (StateMembers.IsDrawn(property) && seen is { } time)
         {
-            return SourceLines.GiveDefault(member, name, stored);
+            return $"If {time.GetRawText()} is a constant: {give}. If it comes from the clock: {SourceLines.GiveDefault(member, name, null)}";
         }
 
-        return PropertyDefault.Of(property, property.Options.GetTypeInfo(owner)).Undeclared is { } time
-            ? $"If {time.GetRawText()} is a constant: {SourceLines.GiveDefault(member, name, time)}. If it comes from the clock: {SourceLines.GiveDefault(member, name, null)}"
-            : SourceLines.GiveDefault(member, name, UnseenInitializers.Find(owner, member)?.Constant);
+        return seen is null && TypeFacts.IsScalar(property.PropertyType) && !StateMembers.IsDrawn(property)
+            ? $"{give}. If those records should have another value, such as that of an initializer, write that instead"
+            : give;
     }
 
     /// <summary>A renamed member looks like a new one, but each record has it, and so it needs no default.</summary>

@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Loom.Core.Values;
 
 namespace Loom.Core.Shapes;
@@ -14,6 +16,9 @@ namespace Loom.Core.Shapes;
 /// <param name="use">What the class does with the records.</param>
 internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors errors, ClassUse use)
 {
+    /// <summary>The stored names of the members that an index of the class reads. Its definition holds their defaults.</summary>
+    public string[] Indexed { get; init; } = [];
+
     /// <summary>Returns a ShapeMismatch for each thing that the class must change. There are none if it may use the records.</summary>
     public IEnumerable<LoomException> Refusals()
     {
@@ -29,6 +34,7 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
         [
             .. all.Select(CheckForm).OfType<LoomException>(),
             .. CheckLostMembers(places),
+            .. CheckRepeatedClasses(places),
             .. places.SelectMany(place =>
                 (IEnumerable<LoomException>)
                     [
@@ -186,36 +192,61 @@ internal sealed class ShapeRules(ValueShape stored, ValueShape own, ShapeErrors 
     }
 
     /// <summary>Each class must read the same value from a record that lacks a member.</summary>
-    private IEnumerable<LoomException> CheckDefaults(SharedPlace place)
-    {
-        if (place is not { Stored.Members: { } before, Own.Members: { } now })
+    private IEnumerable<LoomException> CheckDefaults(SharedPlace place) =>
+        from member in place.Stored.Members is null ? [] : place.Own.Members ?? []
+        where member.Name != place.Stored.Discriminator
+        let refusal = place.StoredAs(member) is { } known
+            ? CheckDefault(place, member, known)
+            : CheckNewDefault(place, member)
+        where refusal is not null
+        select refusal;
+
+    /// <summary>A new member needs a default that Loom can be sure of, because each older record gets it permanently.</summary>
+    private LoomException? CheckNewDefault(SharedPlace place, MemberShape member) =>
+        member switch
         {
-            yield break;
+            { IsRequired: true } => errors.NoDefault(place, member, stored: null),
+            { OwnDefault.Source: DefaultSource.Assumed } => errors.UnknownDefault(place, member),
+            { OwnDefault.Source: DefaultSource.Constructor } when Indexed.Contains(member.Name) =>
+                errors.IndexedDefault(place, member),
+            _ => null,
+        };
+
+    private LoomException? CheckDefault(SharedPlace place, MemberShape member, MemberShape known)
+    {
+        bool keepsStored = KeptDefault.Of(known, member) is { } kept && CanKeep(kept, member);
+        if (member.IsRequired && known is { MayBeMissing: true, IsRequired: false } && !keepsStored)
+        {
+            return errors.NoDefault(place, member, known.Default);
         }
 
-        foreach (MemberShape member in now.Where(one => one.Name != place.Stored.Discriminator))
-        {
-            MemberShape? known = Array.Find(before, one => one.Name == member.Name);
-            if (member.IsRequired && known is null or { MayBeMissing: true, IsRequired: false })
-            {
-                yield return errors.NoDefault(place, member, known?.Default);
-            }
-            else if (
-                known is null
-                && place.Own.Source is { } owner
-                && UnseenInitializers.Find(owner, member) is { } unseen
-            )
-            {
-                yield return unseen.Constant is { } value
-                    ? errors.UnseenInitializer(place, member, value)
-                    : errors.NoDefault(place, member, stored: null);
-            }
-            else if ((known?.MayBeMissing == true || member.MayBeMissing) && DefaultValues.Differ(known, member))
-            {
-                yield return errors.OtherDefault(place, member, known!.Default!);
-            }
-        }
+        return (known.MayBeMissing || member.MayBeMissing) && DefaultValues.Differ(known, member) && !keepsStored
+            ? errors.OtherDefault(place, member, known.Default!)
+            : null;
     }
+
+    /// <summary>
+    /// Returns whether a read can put the stored default into a record. It cannot if the class says that such a record means
+    /// something else, leaves the member out itself, or has its own default in the definition of an index.
+    /// </summary>
+    private bool CanKeep(KeptDefault kept, MemberShape member) =>
+        !member.MayBeMissing
+        && !Indexed.Contains(member.Name)
+        && !DeclaredDefaults.IsDeclared(member.Source)
+        && member.Source?.IsDefined(typeof(JsonRequiredAttribute), inherit: false) != true
+        && !(member.IsRequired && kept.Json.ValueKind == JsonValueKind.Null);
+
+    /// <summary>A class that stands at two places of a record can take only one stored default for each member.</summary>
+    private IEnumerable<LoomException> CheckRepeatedClasses(List<SharedPlace> places) =>
+        from place in places
+        from member in place.Own.Members ?? []
+        let known = place.StoredAs(member)
+        where member.Property is not null && known is { MayBeMissing: true, Default: not null }
+        group (Place: place, Member: member, known.Default) by member.Property into uses
+        where uses.DistinctBy(one => one.Default).Count() > 1
+        let other = uses.FirstOrDefault(one => DefaultValues.Differ(one.Place.StoredAs(one.Member), one.Member))
+        where other.Place is not null
+        select errors.OtherDefault(other.Place, other.Member, other.Default);
 }
 
 /// <summary>What a class does with the records of a map.</summary>

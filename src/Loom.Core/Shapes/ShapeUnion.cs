@@ -159,7 +159,10 @@ internal sealed class ShapeUnion
             MayBeMissing = stored?.MayBeMissing == true || usesDefault || (isShared && own is null),
 
             // While no record lacks the member, a class may change its default, and the last writer's counts.
-            Default = DefaultValues.Differ(stored, own) ? own!.Default : stored?.Default ?? own?.Default,
+            Default =
+                stored is { MayBeMissing: false } && DefaultValues.Differ(stored, own)
+                    ? own!.Default
+                    : stored?.Default ?? own?.Default,
         };
         HasNews |= union != stored;
         return union with

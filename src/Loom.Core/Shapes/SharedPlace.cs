@@ -36,7 +36,11 @@ internal sealed record SharedPlace(string Path, TypeShape Stored, TypeShape Own)
         LostCases.Any()
         || Stored.Forms.SkipWhile(one => one != Own.Forms[0]).Any(later => !ShapeForms.Holds(Own.Forms[0], later));
 
-    private IEnumerable<MemberShape> LackingMembers => Own.Members is null ? [] : Except(Stored.Members, Own.Members);
+    /// <summary>The stored members that the class lacks, including those that it declares as removed.</summary>
+    public IEnumerable<MemberShape> LackingMembers => Own.Members is null ? [] : Except(Stored.Members, Own.Members);
+
+    /// <summary>Returns the stored member with the name of one of the class, or null if that is new.</summary>
+    public MemberShape? StoredAs(MemberShape own) => Array.Find(Stored.Members ?? [], one => one.Name == own.Name);
 
     private static IEnumerable<MemberShape> Except(MemberShape[]? these, MemberShape[]? others) =>
         (these ?? []).ExceptBy((others ?? []).Select(one => one.Name), one => one.Name);

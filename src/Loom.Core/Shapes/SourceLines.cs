@@ -72,6 +72,16 @@ internal static class SourceLines
             : $"Let a parameterless constructor, which may be private, give {name} that value";
     }
 
+    /// <summary>Returns whether a value is <c>default</c> of a struct, which an attribute can name only as null.</summary>
+    private static bool IsZero(JsonPropertyInfo property, JsonElement value) =>
+        JsonElement.DeepEquals(
+            value,
+            JsonSerializer.SerializeToElement(
+                TypeFacts.ZeroOf(property.PropertyType),
+                StateMembers.ContractOf(property)
+            )
+        );
+
     private static JsonElement EmptyOf(Type type) =>
         type == typeof(string) ? JsonElement.Parse("\"\"")
         : type.IsEnum ? JsonElement.Parse("0")
@@ -112,6 +122,7 @@ internal static class SourceLines
         value.ValueKind switch
         {
             JsonValueKind.Null => "null",
+            _ when type.IsValueType && !TypeFacts.IsScalar(type) && IsZero(property, value) => "null",
             _ when !TypeFacts.IsScalar(type) => null,
             _ when type.IsEnum || type.IsPrimitive || type == typeof(string) => ConstantOf(property, value),
             _ => $"typeof({TypeOf(type)}), \"{value}\"",

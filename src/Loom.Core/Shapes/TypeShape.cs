@@ -68,6 +68,10 @@ internal sealed record MemberShape(string Name)
     [JsonIgnore]
     public MemberInfo? Source { get; init; }
 
+    /// <summary>What this process knows about the default. It is null in a stored shape, and for other formats than JSON.</summary>
+    [JsonIgnore]
+    public PropertyDefault? OwnDefault { get; init; }
+
     /// <summary>How this process serializes the member. It is null in a stored shape, and for other formats than JSON.</summary>
     [JsonIgnore]
     public JsonPropertyInfo? Property { get; init; }

@@ -22,7 +22,10 @@ internal static class ContextState
     {
         JsonSerializerOptions changed = new(options)
         {
-            TypeInfoResolver = options.TypeInfoResolver!.WithAddedModifier(DropComputed).WithAddedModifier(UseDefaults),
+            TypeInfoResolver = options
+                .TypeInfoResolver!.WithAddedModifier(DropComputed)
+                .WithAddedModifier(UseDefaults)
+                .WithAddedModifier(BlankObjects.RequireDrawnMembers),
         };
         changed.MakeReadOnly();
         return changed;

@@ -14,7 +14,7 @@ namespace Loom.Core.Values;
 /// <item>what the constructor that a read runs has put there;</item>
 /// <item>that of its type: 0, false, null, or empty for a collection that may not be null.</item>
 /// </list>
-/// Shapes and indexes learn a default by reading a sample record, so they always have the one that is set here.
+/// Shapes and indexes learn a default from a blank object, so they always have the one that is set here.
 /// </remarks>
 [RequiresUnreferencedCode(StateContract.Reflects), RequiresDynamicCode(StateContract.Reflects)]
 internal sealed class FieldDefaults(Type type, Constructors constructors)

@@ -27,6 +27,11 @@ internal sealed class JsonFormat(JsonTypeInfo writtenAs, JsonTypeInfo readAs, Fu
     public override bool HasConverter(Type type) =>
         readAs.Options.TryGetTypeInfo(type, out JsonTypeInfo? info) && info.Kind == JsonTypeInfoKind.None;
 
+    public override IEnumerable<Type> DerivedTypesOf(Type type) =>
+        readAs.Options.TryGetTypeInfo(type, out JsonTypeInfo? info) && info.PolymorphismOptions is { } derived
+            ? derived.DerivedTypes.Select(one => one.DerivedType)
+            : [];
+
     /// <summary>
     /// Returns whether a value is so simple that its JSON need not be read back and compared
     /// (<see cref="PlainValues"/>). Bytes with U+FFFD are always read back, because the writer puts that character in

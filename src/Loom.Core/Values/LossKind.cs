@@ -29,10 +29,11 @@ internal enum LossKind
     /// <summary>JSON cannot write the keys of a dictionary as names.</summary>
     Key,
 
-    /// <summary>
-    /// A value cannot be stored faithfully, because it keeps a hash code that its constructor has computed.
-    /// </summary>
-    HashCode,
+    /// <summary>A public property has a value that <c>[JsonIgnore]</c> leaves out (<see cref="StateField.IsOnlyHidden"/>).</summary>
+    Hidden,
+
+    /// <summary>A <see cref="DateTime"/> is local, so its day and hour depend on the machine that reads it.</summary>
+    LocalTime,
 
     /// <summary>The serializer has no format for a value of one of the runtime's own types.</summary>
     NoFormat,

@@ -1,8 +1,3 @@
-using System.Collections;
-using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
-using System.Runtime.CompilerServices;
-
 namespace Loom.Core.Values;
 
 /// <summary>Finds out whether the application can change an object, and whether it has.</summary>
@@ -32,22 +27,13 @@ internal static class ObjectChanges
 
         // Other bytes prove nothing, because the stored ones may lack new members or have unknown ones.
         object earlier = restore();
-        if (Compare(format, value, earlier) is null)
-        {
-            return null;
-        }
-
-        CallGetters(value);
-        CallGetters(earlier);
         if (Compare(format, value, earlier) is not { } difference)
         {
             return null;
         }
 
         // If even two new copies differ, as with a random default, a difference says nothing about the application.
-        object control = restore();
-        CallGetters(control);
-        return Compare(format, control, earlier)?.Path == difference.Path ? null : difference.Path;
+        return Compare(format, restore(), earlier)?.Path == difference.Path ? null : difference.Path;
     }
 
     private static bool IsImmutable(Type type, int depth)
@@ -76,63 +62,12 @@ internal static class ObjectChanges
 
         try
         {
-            return StateComparer.Compare(format, one, other);
+            return StateComparer.CompareStored(format, one, other);
         }
         catch (ObjectDisposedException)
         {
             // The object holds a JsonElement, whose document the application has disposed of after the put.
             return null;
-        }
-    }
-
-    /// <summary>
-    /// Calls the public getters of an object and of all objects in it. A getter may fill a cache, so two objects are
-    /// comparable only if the same getters have run on both.
-    /// </summary>
-    private static void CallGetters(object value) => CallGetters(value, new(ReferenceEqualityComparer.Instance));
-
-    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A trimmed getter has filled no cache.")]
-    private static void CallGetters(object? value, HashSet<object> visited)
-    {
-        if (value is null or byte[] || TypeFacts.IsScalar(value.GetType()) || !visited.Add(value))
-        {
-            return;
-        }
-
-        RuntimeHelpers.EnsureSufficientExecutionStack();
-        Type type = value.GetType();
-        if (TypeFacts.IsOfRuntime(type))
-        {
-            IEnumerable? elements = value is IDictionary dictionary ? dictionary.Values : value as IEnumerable;
-            foreach (object? element in elements ?? Array.Empty<object>())
-            {
-                CallGetters(element, visited);
-            }
-
-            return;
-        }
-
-        // The fields come first, so that the walk does not follow the objects that getters create.
-        foreach (StateField field in StateField.Of(type).Where(one => !one.IsIgnored))
-        {
-            CallGetters(field.Field.GetValue(value), visited);
-        }
-
-        Array.ForEach(type.GetProperties(BindingFlags.Instance | BindingFlags.Public), one => CallGetter(value, one));
-    }
-
-    private static void CallGetter(object owner, PropertyInfo property)
-    {
-        try
-        {
-            if (property.CanRead && property.GetIndexParameters().Length == 0)
-            {
-                _ = property.GetValue(owner);
-            }
-        }
-        catch (Exception exception) when (exception is TargetInvocationException or NotSupportedException)
-        {
-            // A getter may be invalid in this state, or return a span.
         }
     }
 }

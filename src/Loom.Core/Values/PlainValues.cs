@@ -100,7 +100,7 @@ internal sealed class PlainValues(JsonSerializerOptions options)
             && !type.GetInterfaces().Any(one => one.Namespace == typeof(IJsonOnDeserialized).Namespace)
             && info.Properties.All(member => HasOnlyHarmlessAttributes(member.AttributeProvider as MemberInfo))
             && Array.TrueForAll(fields, field =>
-                field.IsIgnored || (StateContract.IsStored(field) && HasOnlyHarmlessAttributes(field.Field))
+                field.IsIgnored ? !field.IsOnlyHidden : field.IsStored && HasOnlyHarmlessAttributes(field.Field)
             )
             && (constructors.HasParameterless || !Array.Exists(fields, field => field.IsIgnored))
             && !HasSetterWithoutField(info, fields)
@@ -146,7 +146,7 @@ internal sealed class PlainValues(JsonSerializerOptions options)
         Type[] arguments = type.GenericTypeArguments;
         if (type == typeof(DateTime))
         {
-            // A local time in the hour that daylight saving skips comes back as another one.
+            // The round-trip test rejects a local time.
             return static time => ((DateTime)time).Kind != DateTimeKind.Local;
         }
 

@@ -14,7 +14,9 @@ namespace Loom.Core.Values;
 /// Compares a value with the copy that was read back, field by field. It does not ask an application's <c>Equals</c>:
 /// that of an entity compares only ids, and that of a record compares lists by reference.
 /// </summary>
-internal sealed class StateComparer(ValueFormat format)
+/// <param name="format">The format in which the value is stored.</param>
+/// <param name="judgesWrite">Whether the value is about to be stored, so that a local time or a hidden value is a loss too.</param>
+internal sealed class StateComparer(ValueFormat format, bool judgesWrite)
 {
     /// <summary>
     /// The pairs of objects whose comparison has started. A pair that is met again is not compared again, which ends a
@@ -26,8 +28,12 @@ internal sealed class StateComparer(ValueFormat format)
     /// Compares a value with its deserialized copy <paramref name="read"/>, and returns the first difference, or null
     /// if both have the same state.
     /// </summary>
-    public static Loss? Compare(ValueFormat format, object put, object? read) =>
-        new StateComparer(format).Compare(format.Declared, put, read);
+    public static Loss? CompareCopy(ValueFormat format, object put, object? read) =>
+        new StateComparer(format, judgesWrite: true).Compare(format.Declared, put, read);
+
+    /// <summary>Returns the first difference in what a format stores of two objects, or null if there is none.</summary>
+    public static Loss? CompareStored(ValueFormat format, object one, object other) =>
+        new StateComparer(format, judgesWrite: false).Compare(format.Declared, one, other);
 
     private static Loss? Unless(bool isSame, LossKind kind, Type declared, object put) =>
         isSame ? null : new(kind, declared, put.GetType());
@@ -88,6 +94,11 @@ internal sealed class StateComparer(ValueFormat format)
         if (type != read.GetType() && !Collections.AreInterchangeable(declared, put, read))
         {
             return new(LossKind.OtherType, declared, type);
+        }
+
+        if (judgesWrite && put is DateTime { Kind: DateTimeKind.Local })
+        {
+            return new(LossKind.LocalTime, declared, type);
         }
 
         if (TypeFacts.IsScalar(type))
@@ -196,7 +207,11 @@ internal sealed class StateComparer(ValueFormat format)
 
         foreach (StateField field in fields)
         {
-            if (format.Ignores(field) || (put is IEnumerable && Collections.IsStorage(field)))
+            if (
+                format.Ignores(field)
+                || (field.IsOnlyHidden && !judgesWrite)
+                || (put is IEnumerable && Collections.IsStorage(field))
+            )
             {
                 continue;
             }
@@ -205,7 +220,10 @@ internal sealed class StateComparer(ValueFormat format)
             object? after = field.Field.GetValue(read);
             if (Compare(field.Field.FieldType, before, after) is { } loss && !IsAcceptedByEquals(field, before, after))
             {
-                return (field.IsHashCode ? loss with { Kind = LossKind.HashCode } : loss).InMember(type, field.Name);
+                return (field.IsOnlyHidden ? new(LossKind.Hidden, field.Field.FieldType, loss.Actual) : loss).InMember(
+                    type,
+                    field.Name
+                );
             }
         }
 

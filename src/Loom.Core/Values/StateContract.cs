@@ -48,29 +48,6 @@ internal sealed class StateContract
         && !TypeFacts.IsUnionOfFSharp(type)
         && !Array.Exists(StateField.Of(type.Type), field => TypeFacts.IsOfRuntime(field.Field.DeclaringType!));
 
-    /// <summary>
-    /// Whether a field is written. Private locks, delegates and lazy values are not, because JSON cannot hold them.
-    /// Unlike ignored fields they are still compared, so a read must make them again.
-    /// </summary>
-    public static bool IsStored(StateField field)
-    {
-        Type held = field.Field.FieldType;
-        bool isShown =
-            field.Field.IsPublic
-            || field.Field.IsDefined(typeof(JsonIncludeAttribute))
-            || (
-                field.IsShownByProperty
-                && field.Property.PropertyType == held
-                && field.Property.GetMethod is { IsPublic: true }
-            );
-        bool isNoData =
-            (held == typeof(object) && !isShown)
-            || held.IsSubclassOf(typeof(Delegate))
-            || TypeFacts.IsLock(held)
-            || TypeFacts.Is(held, typeof(Lazy<>));
-        return !field.IsIgnored && !field.IsHashCode && !isNoData;
-    }
-
     private static bool IsGenerated(MethodInfo? accessor) =>
         accessor?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
 
@@ -88,7 +65,7 @@ internal sealed class StateContract
             StateField field in StateField.Of(type.Type).OrderByDescending(one => one.IsAutomatic || one.Field.IsPublic)
         )
         {
-            if (IsStored(field))
+            if (field.IsStored)
             {
                 Store(field);
                 continue;
@@ -111,6 +88,11 @@ internal sealed class StateContract
         }
 
         type.CreateObject = CreatorOfObjects();
+        if (constructors.HasParameterless)
+        {
+            BlankObjects.RequireDrawnMembers(type);
+        }
+
         ObjectBuilder builder = new(type.Type, constructors, defaults, [.. members.Values]);
         if (builder.IsNeeded)
         {
@@ -177,7 +159,7 @@ internal sealed class StateContract
     /// <summary>Gives a stored field its default. Only a field that has none makes a record without it unreadable.</summary>
     private void DecideDefault(JsonPropertyInfo member, StateField field, bool isMarkedRequired)
     {
-        bool isAlwaysWritten = IsAlwaysWritten(member);
+        bool isAlwaysWritten = StateMembers.IsAlwaysWritten(member);
         bool hasDefault = defaults.Add(field, member.Name, mayBeLeftOut: !isAlwaysWritten);
         bool isMandatory = isMarkedRequired || (isAlwaysWritten && IsMandatory(field));
 
@@ -199,13 +181,9 @@ internal sealed class StateContract
         }
     }
 
-    private bool IsAlwaysWritten(JsonPropertyInfo member) =>
-        member is { ShouldSerialize: null, IsExtensionData: false }
-        && type.Options.DefaultIgnoreCondition == JsonIgnoreCondition.Never;
-
     /// <summary>
     /// Returns whether each object gets this field from its creator (<see cref="StateMembers.NoteMandatory"/>). The private
-    /// field of a struct counts too, because a library may rename that. Each stored <c>Instant</c> would then be read as 1970.
+    /// field of a struct counts too, because only its constructors can set that.
     /// </summary>
     private bool IsMandatory(StateField field) =>
         constructors.Require(field)

@@ -33,17 +33,17 @@ internal sealed class StateField
             : FindProperty(owner, BareName)
                 ?? FindProperty(owner, field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name);
         IsEvent = Array.Exists(field.DeclaringType!.GetEvents(Declared), one => one.Name == field.Name);
-        IsHashCode =
-            !field.IsPublic
-            && !IsAutomatic
-            && (field.FieldType == typeof(int) || field.FieldType == typeof(int?))
-            && BareName.EndsWith("HashCode", StringComparison.OrdinalIgnoreCase)
-            && Property is null;
         IsIgnored =
             IsEvent
-            || (IsHashCode && !field.IsInitOnly)
             || IsMarkedIgnored(field)
             || (IsShownByProperty && IsMarkedIgnored(Property) && !field.IsDefined(typeof(JsonIncludeAttribute)));
+        IsOnlyHidden =
+            IsIgnored
+            && !IsEvent
+            && IsDataOfApi
+            && Find<NotMappedAttribute>() is null
+            && !field.IsDefined(typeof(NonSerializedAttribute))
+            && (field.IsPublic || !IsMarkedIgnored(field));
     }
 
     /// <summary>
@@ -71,14 +71,36 @@ internal sealed class StateField
     /// <summary>Whether the field holds the subscribers of an event.</summary>
     public bool IsEvent { get; }
 
-    /// <summary>
-    /// Whether the field caches a hash code. Such a field is never stored, because the hash code of a string differs
-    /// between processes.
-    /// </summary>
-    public bool IsHashCode { get; }
-
-    /// <summary>Whether the field is no part of a record, so that it is neither stored nor compared.</summary>
+    /// <summary>Whether an attribute or an event keeps the field out of a record.</summary>
     public bool IsIgnored { get; }
+
+    /// <summary>
+    /// Whether the field is public data that only <c>[JsonIgnore]</c> keeps out of a record. That attribute may be meant for a web
+    /// API, so it does not say that the value may be lost.
+    /// </summary>
+    public bool IsOnlyHidden { get; }
+
+    /// <summary>
+    /// Whether the default JSON writes the field. Private locks, delegates and lazy values are not written, because JSON cannot
+    /// hold them. Unlike ignored fields they are still compared, so a read must make them again.
+    /// </summary>
+    public bool IsStored
+    {
+        get
+        {
+            Type held = Field.FieldType;
+            bool isShown =
+                Field.IsPublic
+                || Field.IsDefined(typeof(JsonIncludeAttribute))
+                || (IsShownByProperty && Property.PropertyType == held && Property.GetMethod is { IsPublic: true });
+            bool isNoData =
+                (held == typeof(object) && !isShown)
+                || held.IsSubclassOf(typeof(Delegate))
+                || TypeFacts.IsLock(held)
+                || TypeFacts.Is(held, typeof(Lazy<>));
+            return !IsIgnored && !isNoData;
+        }
+    }
 
     /// <summary>
     /// Whether the property gives the field's own value, so that its attributes speak for the field. A property
@@ -95,6 +117,15 @@ internal sealed class StateField
                 && shown.IsGenericType
                 && shown.GenericTypeArguments.SequenceEqual(Field.FieldType.GenericTypeArguments)
             )
+        );
+
+    /// <summary>Whether the field is public, or lies behind a public property that is automatic or has a setter.</summary>
+    private bool IsDataOfApi =>
+        Field.IsPublic
+        || (
+            IsShownByProperty
+            && Property.GetMethod is { IsPublic: true } getter
+            && (Property.CanWrite || getter.IsDefined(typeof(CompilerGeneratedAttribute)))
         );
 
     /// <summary>Returns the instance fields of a type and its base classes, those of derived classes first.</summary>

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Loom.Core.Values;
@@ -18,13 +19,20 @@ internal static class StateMembers
 
     public static bool HasDeclaredDefault(JsonPropertyInfo member) => Known.GetOrCreateValue(member).HasDeclaredDefault;
 
-    /// <summary>
-    /// Notes that C# makes each creator of an object give this member a value. A stored value that lacks it is older than
-    /// the member, or else of another class.
-    /// </summary>
+    /// <summary>Notes that each creator of an object gives this member its value, so that no initializer decides it.</summary>
     public static void NoteMandatory(JsonPropertyInfo member) => Known.GetOrCreateValue(member).IsMandatory = true;
 
     public static bool IsMandatory(JsonPropertyInfo member) => Known.GetOrCreateValue(member).IsMandatory;
+
+    /// <summary>Notes that a member is required only because each new object draws its own value (<see cref="BlankObjects"/>).</summary>
+    public static void NoteDrawn(JsonPropertyInfo member) => Known.GetOrCreateValue(member).IsDrawn = true;
+
+    public static bool IsDrawn(JsonPropertyInfo member) => Known.GetOrCreateValue(member).IsDrawn;
+
+    /// <summary>Returns whether the serializer writes a member whatever its value is.</summary>
+    public static bool IsAlwaysWritten(JsonPropertyInfo member) =>
+        member is { ShouldSerialize: null, IsExtensionData: false }
+        && member.Options.DefaultIgnoreCondition == JsonIgnoreCondition.Never;
 
     /// <summary>Returns whether a read takes a part of the object's state from this member.</summary>
     public static bool Has(JsonPropertyInfo member, JsonTypeInfo owner) =>
@@ -53,5 +61,7 @@ internal static class StateMembers
         public bool HasDeclaredDefault { get; set; }
 
         public bool IsMandatory { get; set; }
+
+        public bool IsDrawn { get; set; }
     }
 }

@@ -1,12 +1,13 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Loom.Core.Values;
 
 /// <summary>
-/// Makes metadata whose read fails if a value lacks a mandatory member (<see cref="StateMembers.NoteMandatory"/>). That is the only way
-/// to learn of a missing member that costs a complete value nothing.
+/// Makes metadata whose read fails if a value has an unknown member. That is the only way to learn of one that costs other
+/// values nothing.
 /// </summary>
 internal static class StrictJson
 {
@@ -17,19 +18,8 @@ internal static class StrictJson
 
     private static JsonSerializerOptions Change(JsonSerializerOptions options)
     {
-        JsonSerializerOptions changed = new(options)
-        {
-            TypeInfoResolver = options.TypeInfoResolver!.WithAddedModifier(Require),
-        };
+        JsonSerializerOptions changed = new(options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow };
         changed.MakeReadOnly();
         return changed;
-    }
-
-    private static void Require(JsonTypeInfo type)
-    {
-        foreach (JsonPropertyInfo member in type.Properties.Where(StateMembers.IsMandatory))
-        {
-            member.IsRequired = true;
-        }
     }
 }

@@ -9,6 +9,22 @@ internal static class ValueErrors
     public static NotSupportedException Refuse(string loss, string fix, Exception? cause = null) =>
         new($"{loss.TrimEnd('.')}. Nothing was applied. {fix}", cause);
 
+    /// <summary>Throws one error with all objections to a class, so that one edit can fix them all.</summary>
+    /// <param name="subject">What cannot store it, such as "The map 'orders'".</param>
+    /// <param name="type">The class.</param>
+    /// <param name="objections">A sentence with its advice for each member that must change.</param>
+    public static void ThrowIfAny(string subject, Type type, string[] objections)
+    {
+        const int MaxListed = 20;
+        if (objections.Length > 0)
+        {
+            string more = objections.Length > MaxListed ? $"\nThere are {objections.Length - MaxListed} more." : "";
+            throw new NotSupportedException(
+                $"{subject} cannot store {TypeFacts.NameOf(type)} faithfully. Nothing was applied.\n{string.Join('\n', objections.Take(MaxListed))}{more}"
+            );
+        }
+    }
+
     public static NotSupportedException Refuse(Loss loss, ValueFormat format)
     {
         string place = TypeFacts.NameOf(format.Declared) + loss.Path;
@@ -27,7 +43,10 @@ internal static class ValueErrors
             fix +=
                 " C# keeps this parameter of a primary constructor in a field. If it is a service, pass it to the methods that need it instead.";
         }
-        else if (loss.Member is { } member && loss.Kind is not (LossKind.BrokenText or LossKind.HashCode))
+        else if (
+            loss.Member is { } member
+            && loss.Kind is not (LossKind.BrokenText or LossKind.Hidden or LossKind.LocalTime)
+        )
         {
             fix +=
                 $" Only if {member} need not be stored, like a cache or pending events, mark it with {format.IgnoreAttribute}.";
@@ -48,7 +67,8 @@ internal static class ValueErrors
             LossKind.Comparer => $"the comparer of its {actual} would be lost",
             LossKind.BesideElements => "only the elements of a collection are stored",
             LossKind.Key => "JSON cannot use its keys as names",
-            LossKind.HashCode => "a hash code is not stored, because it may differ between processes",
+            LossKind.Hidden => "it has a value, and its [JsonIgnore] keeps that out of the store too",
+            LossKind.LocalTime => "it is a local DateTime, whose day and hour differ between servers and queries",
             LossKind.BrokenText => "its text has half of a surrogate pair, as after a cut through an emoji",
             LossKind.Cycle => "it refers to an object that holds it",
             _ when loss.Cause is { } cause => cause.GetBaseException().Message,
@@ -78,7 +98,10 @@ internal static class ValueErrors
                 "Declare it as a class that sets the comparer, such as: class Tags() : HashSet<string>(StringComparer.OrdinalIgnoreCase).",
             LossKind.BesideElements => "Keep the collection in a property of a class that is no collection itself.",
             LossKind.Key => "Use strings, numbers or GUIDs as keys, or keep the entries in a List.",
-            LossKind.HashCode => "Remove the field, and compute the hash code in GetHashCode.",
+            LossKind.Hidden =>
+                $"To store it, remove the attribute, and give your web API a type of its own. If it need not be stored, add [NotMapped] from System.ComponentModel.DataAnnotations.Schema to {loss.Member}.",
+            LossKind.LocalTime =>
+                "Use DateTime.UtcNow, or call ToUniversalTime(), also on a local time that a stored record has. To keep the offset, use a DateTimeOffset.",
             LossKind.BrokenText => "Cut text only between whole characters, or store it as bytes.",
             LossKind.Cycle => "Keep the id of that object in its place.",
             LossKind.NoFormat => format.FixOfType,

@@ -18,7 +18,7 @@ internal abstract class ValueFormat(Type declared)
     public Type Declared => declared;
 
     /// <summary>The attribute with which this serializer leaves a member out, as error messages name it.</summary>
-    public virtual string IgnoreAttribute => "[JsonIgnore]";
+    public virtual string IgnoreAttribute => "[JsonIgnore], and a public one also with [NotMapped]";
 
     /// <summary>
     /// The advice in the error message for a member that has another value after it is serialized and read back.
@@ -35,8 +35,11 @@ internal abstract class ValueFormat(Type declared)
     public virtual string FixOfDerived(string baseType, string derived) =>
         $"Let your serializer read a {derived} back.";
 
-    /// <summary>Whether a field is no part of a record in this format.</summary>
-    public virtual bool Ignores(StateField field) => field.IsIgnored;
+    /// <summary>Whether the application has declared that a field is no part of a record in this format.</summary>
+    public virtual bool Ignores(StateField field) => field.IsIgnored && !field.IsOnlyHidden;
+
+    /// <summary>Returns the derived types that this format can store in the place of a type, as far as it knows them.</summary>
+    public virtual IEnumerable<Type> DerivedTypesOf(Type type) => [];
 
     /// <summary>
     /// Whether code of the application writes a type. If so, the type's own <c>Equals</c> may accept a copy.
@@ -80,10 +83,10 @@ internal abstract class ValueFormat(Type declared)
         try
         {
             object? copy = Read(bytes);
-            loss = StateComparer.Compare(this, value, copy);
+            loss = StateComparer.CompareCopy(this, value, copy);
             if (loss is not null && copy is not null && TryFillCaches(copy))
             {
-                loss = StateComparer.Compare(this, value, copy);
+                loss = StateComparer.CompareCopy(this, value, copy);
             }
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)

@@ -190,29 +190,6 @@ internal sealed class TranslationTests
     }
 
     [Test]
-    public async Task A_navigation_to_another_map_is_refused_and_the_advised_query_works()
-    {
-        ILoomStore store = SuiteStore.Open();
-        LoomMap<int, PostEntity> posts = store.Map<int, PostEntity>("posts");
-        LoomMap<int, CommentEntity> comments = store.Map<int, CommentEntity>("comments");
-        await posts.FillAsync(new PostEntity(), new PostEntity());
-        await comments.FillAsync(new CommentEntity { PostId = 1 });
-
-        Assert.That(
-            () => posts.Where(post => !post.Comments.Any()),
-            Throws.TypeOf<NotSupportedException>().With.Message.Contains("'comments'")
-        );
-        Assert.That(() => posts.Select(post => post.Comments.Count), Throws.TypeOf<NotSupportedException>());
-        Assert.That(
-            () => comments.Where(comment => comment.Post!.Title == ""),
-            Throws.TypeOf<NotSupportedException>().With.Message.Contains("'posts'")
-        );
-
-        List<int> commented = await comments.Select(comment => comment.PostId).Distinct().ToListAsync();
-        Assert.That(await posts.Where((id, _) => !commented.Contains(id)).KeysAsync(), Is.EqualTo(new[] { 0 }));
-    }
-
-    [Test]
     public async Task Derived_types_can_be_selected()
     {
         LoomMap<int, Pet> map = SuiteStore.Open().Map<int, Pet>("pets");
@@ -393,20 +370,6 @@ internal sealed class TranslationTests
     }
 
     private sealed class Claims() : Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-
-    private sealed class PostEntity
-    {
-        public string Title { get; set; } = "";
-
-        public List<CommentEntity> Comments { get; set; } = [];
-    }
-
-    private sealed class CommentEntity
-    {
-        public int PostId { get; set; }
-
-        public PostEntity? Post { get; set; }
-    }
 
     private readonly record struct OwnerId(long Value);
 

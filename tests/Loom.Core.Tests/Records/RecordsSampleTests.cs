@@ -386,6 +386,21 @@ internal sealed partial class RecordsSampleTests
 
     // end
 
+    // sample: embedded
+    public sealed record InvoiceLine(int Id, string Product, decimal Price);
+
+    public sealed record Invoice(long Id, [property: LoomEmbedded] List<InvoiceLine> Lines);
+
+    // end
+
+    [Test]
+    public async Task An_invoice_holds_its_lines()
+    {
+        LoomMap<long, Invoice> invoices = new(SuiteStore.Open(), "invoices");
+        await invoices.PutAsync(1, new(1, [new(1, "tea", 2m)]));
+        Assert.That((await invoices.GetAsync(1))!.Lines, Has.Count.EqualTo(1));
+    }
+
     // sample: entity
     public sealed class Basket
     {

@@ -52,12 +52,12 @@ internal sealed record WithDay(int Amount)
     public DateTime Extra { get; init; } = DateTime.UtcNow.Date;
 }
 
-internal sealed record WithSeconds(int Amount)
+internal sealed record WithLimit(int Amount)
 {
-    private WithSeconds()
+    private WithLimit()
         : this(0) { }
 
-    public long Extra { get; init; } = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+    public long Extra { get; init; } = 2_000_000_000;
 }
 
 internal sealed record WithIdFixed(int Amount)
@@ -119,7 +119,7 @@ internal sealed record WithComputed(int Amount)
     public double Rating => 0.0 / Amount;
 }
 
-internal sealed record Tree(int Amount, Tree? Next = null);
+internal sealed record Tree(int Amount, [property: LoomEmbedded] Tree? Next = null);
 
 internal record struct Struct(int Amount);
 
@@ -148,6 +148,7 @@ internal sealed class SameField
 
 internal sealed class OtherField
 {
+    [JsonPropertyName("Value")]
     private int _value;
 
     public int Amount

@@ -35,6 +35,7 @@ internal static class Refactorings
     private static Refactoring[] Safe =>
         [
             new("add a member with a default", Plain, R<English>(n => new(n), x => x.Amount)),
+            new("add a large number", Plain, R<WithLimit>(n => new(n), x => x.Amount)),
             new("add a list and an object", Plain, R<WithLists>(n => new(n), x => x.Amount)),
             new("add parameters without defaults", Plain, R<Priced>(n => new(n, 5, "1", ["a"]), x => x.Amount)),
             new("add a member of its own type", Plain, R<Tree>(n => new(n), x => x.Amount)),
@@ -201,13 +202,6 @@ internal static class Refactorings
                 Keyed(id => (new UserId(id), new ShopId(7))),
                 "Restore the old order",
                 Keyed(id => (new ShopId(7), new UserId(id)))
-            ),
-            new(
-                "add the Unix time",
-                Plain,
-                R<WithSeconds>(n => new(n), x => x.Amount),
-                "DefaultValue(0)",
-                R<Pair<long>>(n => new(n), x => x.Amount)
             ),
             new(
                 "hide a field behind a context",

@@ -88,12 +88,10 @@ internal sealed class ShapeTests
         await store.Map<int, Account>("m").PutAsync(1, new());
         await store.Map<int, English>("m").PutAsync(2, new());
 
+        Assert.That((await store.Map<int, French>("m").GetAsync(1))!.Language, Is.EqualTo("en"));
+        Assert.That((await store.Map<int, Needy>("m").GetAsync(1))!.Language, Is.EqualTo("en"));
         await Assert.ThatAsync(
-            async () => await store.Map<int, French>("m").GetAsync(1),
-            IsRefused.And.Message.Contains("Keep the default \"en\"")
-        );
-        await Assert.ThatAsync(
-            async () => await store.Map<int, Needy>("m").GetAsync(2),
+            async () => await store.Map<int, NeedyFixed>("m").GetAsync(1),
             IsRefused.And.Message.Contains("[property: DefaultValue(\"en\")]")
         );
         Assert.That((await store.Map<int, FrenchFixed>("m").GetAsync(1))!.Language, Is.EqualTo("en"));
@@ -278,10 +276,11 @@ internal sealed class ShapeTests
     public async Task A_private_cache_must_be_declared()
     {
         ILoomStore store = SuiteStore.Open();
-        await Assert.ThatAsync(
-            () => store.Map<int, Caching>("m").PutAsync(1, new([1])),
-            Throws.TypeOf<NotSupportedException>().With.Message.Contains("[JsonIgnore] on sum")
+        Assert.That(
+            () => store.Map<int, Caching>("m"),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("Caching.sum may be state")
         );
+        Assert.That(() => store.PutAsync("k", new Caching([1])), Throws.TypeOf<NotSupportedException>());
 
         CachingFixed value = new([1]);
         int sum = value.Sum;

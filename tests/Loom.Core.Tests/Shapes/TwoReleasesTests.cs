@@ -594,6 +594,7 @@ internal sealed class TwoReleasesTests
         [JsonPropertyName("Day")]
         public int FirstDay { get; init; }
 
+        [System.ComponentModel.DefaultValue(false)]
         public bool Closed { get; init; }
     }
 }

@@ -27,7 +27,7 @@ internal static partial class CommonTypes
     public static IReadOnlyList<Case> All { get; } =
     [
         Both("UTC DateTime", DateTime.SpecifyKind(Noon, DateTimeKind.Utc), time => $"{time:O}"),
-        Both("local DateTime", DateTime.SpecifyKind(Noon, DateTimeKind.Local), time => $"{time:O}"),
+        Neither("local DateTime", DateTime.SpecifyKind(Noon, DateTimeKind.Local), time => $"{time:O}"),
         Both("unspecified DateTime", Noon, time => $"{time:O}"),
         Both("DateTimeOffset", new DateTimeOffset(Noon, TimeSpan.FromHours(5.5)), time => $"{time:O}"),
         Both("DateOnly", DateOnly.FromDateTime(Noon), day => day.DayNumber),
@@ -203,6 +203,8 @@ internal static partial class CommonTypes
     public sealed class Cached
     {
         private readonly List<object> events = [];
+
+        [JsonIgnore]
         private int? area;
 
         public int Side { get; set; }

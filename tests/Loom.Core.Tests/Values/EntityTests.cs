@@ -141,14 +141,23 @@ internal sealed class EntityTests
             () => Read<Limit>("""{"Smallest":1}"""),
             Throws.TypeOf<JsonException>().With.Message.Contains("Least")
         );
+        Assert.That(
+            () => Read<Account>("""{"Password":"a","Visits":1}"""),
+            Throws.TypeOf<JsonException>().With.Message.Contains("Account.Logins")
+        );
         Assert.That(() => Read<NodaTime.Instant>("""{"Renamed":1}"""), Throws.TypeOf<JsonException>());
     }
 
     [Test]
     public async Task An_update_of_an_entity_keeps_unknown_members()
     {
+        Order order = NewOrder();
+        order.ClearDomainEvents();
         ILoomStore store = SuiteStore.Open();
-        await store.PutAsync("k", """{"IsDraft":true,"X":1,"OrderItems":[{"ProductName":"a","Units":2,"Y":2}]}""");
+        await store.PutAsync(
+            "k",
+            Json(order).Replace("\"Units\"", "\"Y\":2,\"Units\"", StringComparison.Ordinal).Insert(1, "\"X\":1,")
+        );
         await store.UpdateAsync<Order>("k", old =>
         {
             old!.AddOrderItem("b", 1, 1);
@@ -338,7 +347,7 @@ internal sealed class EntityTests
         [NotMapped]
         public IReadOnlyCollection<object> Events => events;
 
-        [JsonIgnore]
+        [JsonIgnore, NotMapped]
         public List<string> Notes { get; } = [];
 
         public string Use()

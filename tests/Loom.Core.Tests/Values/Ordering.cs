@@ -1,8 +1,9 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Serialization;
 
 namespace Loom.Core.Tests.Values;
 
-/// <summary>An order as the sample shop dotnet/eShop writes it for EF Core. No attribute is for JSON or for Loom.</summary>
+/// <summary>An order as the sample shop dotnet/eShop writes it for EF Core. It has only the attributes that Loom's errors ask for.</summary>
 internal static class Ordering
 {
     internal interface INotification;
@@ -17,8 +18,11 @@ internal static class Ordering
 
     internal abstract class Entity
     {
+        [JsonIgnore]
         private int? _requestedHashCode;
         private int _Id;
+
+        [JsonPropertyName("DomainEvents")]
         private List<INotification>? _domainEvents;
 
         public virtual int Id
@@ -111,6 +115,8 @@ internal static class Ordering
     internal class Order : Entity
     {
         private readonly List<OrderItem> _orderItems;
+
+        [JsonPropertyName("IsDraft")]
         private bool _isDraft;
 
         public Order(int id, Buyer buyer, Address address)
@@ -131,10 +137,12 @@ internal static class Ordering
 
         public Address? Address { get; private set; }
 
+        [LoomEmbedded]
         public Buyer? Buyer { get; }
 
         public OrderStatus OrderStatus { get; private set; }
 
+        [LoomEmbedded]
         public IReadOnlyCollection<OrderItem> OrderItems => _orderItems.AsReadOnly();
 
         public void AddOrderItem(string name, decimal price, int units) => _orderItems.Add(new(name, price, units));

@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using System.ComponentModel.DataAnnotations.Schema;
 using System.Globalization;
 using System.Numerics;
 using System.Runtime.CompilerServices;
@@ -186,7 +187,10 @@ public sealed partial class RefusalTests
     [Test]
     [Needs(Need.OwnStore)]
     public void A_hash_code_that_a_constructor_has_computed() =>
-        RequireRefusal(new Hashed("a"), "Hashed.hashCode", "compute the hash code in GetHashCode");
+        Assert.That(
+            () => Copy(new Hashed("a")),
+            Throws.TypeOf<NotSupportedException>().With.Message.Contains("Hashed.hashCode may be state")
+        );
 
     [Test]
     [Needs(Need.OwnStore)]
@@ -253,10 +257,10 @@ public sealed partial class RefusalTests
         ];
         foreach (ILoomSerializer<Clocked> serializer in all)
         {
-            Clocked put = new() { Side = 3, Since = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Local) };
+            Clocked put = new() { Side = 3, Since = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc) };
             put.Visit();
             Clocked read = Copy(put, serializer);
-            Assert.That((read.Area, read.Since.Kind, read.Visit()), Is.EqualTo((9, DateTimeKind.Local, 1)));
+            Assert.That((read.Area, read.Since.Kind, read.Visit()), Is.EqualTo((9, DateTimeKind.Utc, 1)));
         }
     }
 
@@ -353,7 +357,7 @@ public sealed partial class RefusalTests
     {
         public Parent? Parent { get; set; }
 
-        [JsonIgnore]
+        [JsonIgnore, NotMapped]
         public Parent? Known { get; set; }
     }
 

@@ -282,6 +282,17 @@ internal sealed class MapCommandTests : WithMaps
     }
 
     [Test]
+    public async Task A_property_that_only_a_correction_has_written_survives_the_next_put()
+    {
+        (LoomMap<long, Customer> map, _) = await AddCustomersAsync();
+        await CorrectAsync("customers", "42", """{"Name":"Zoë","Email":"zoe@x","City":"Oslo","Iban":"DE89"}""");
+
+        await map.PutAsync(42, new("Zoe", "zoe@x"));
+
+        Assert.That(await OutputAsync("get", "customers", "42", "--value-only"), Does.Contain("DE89"));
+    }
+
+    [Test]
     public async Task A_correction_keeps_the_time_to_live_and_the_version()
     {
         LoomMap<int, Customer> map = new(Node.Store, "sessions");

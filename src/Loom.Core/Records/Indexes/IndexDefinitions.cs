@@ -70,8 +70,9 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
             return stored;
         }
 
-        // A class that is refused must leave no index behind, which might refuse the writes of the right one.
-        await map.Shape.CheckReadAsync(store, hasRecord: false, ct).ConfigureAwait(false);
+        // A class that is refused must leave no index behind, which might refuse the writes of the right one. And a
+        // server that a new version has outdated must not bring back an index that misses the new records.
+        await map.Shape.RecheckAsync(store, ct).ConfigureAwait(false);
         Compare[] conditions = map.IsDeclared ? [] : [new(Keys.Records, CompareTarget.Count, CompareOperator.Equal)];
         await ChangeAsync(conditions, missing, ct).ConfigureAwait(false);
         return await ReadAsync(ct).ConfigureAwait(false);

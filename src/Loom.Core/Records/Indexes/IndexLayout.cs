@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Values;
 
 namespace Loom.Core.Records;
 
@@ -12,6 +13,13 @@ internal sealed class IndexLayout(
     Func<IndexLayout, KeyValue, IndexValues> valuesOfStored
 )
 {
+    private readonly Dictionary<Term, TermCheck> nameChecks = UniqueEnumsOf(definition)
+        .ToDictionary<Term, Term, TermCheck>(
+            part => part,
+            part => (json, _) => RequireName(part, json),
+            ReferenceEqualityComparer.Instance
+        );
+
     public IndexDefinition Definition => definition;
 
     public string Name => definition.Name;
@@ -25,6 +33,7 @@ internal sealed class IndexLayout(
     /// </summary>
     public bool NeedsWriterCheck { get; } =
         checks.Count > 0
+        || UniqueEnumsOf(definition).Any()
         || definition.Selector.Each is not null
         || definition.Selector.Has(term => term.Kind == TermKind.RequiredMember);
 
@@ -35,6 +44,18 @@ internal sealed class IndexLayout(
         return values.IsUnknown
             ? throw new FormatException($"The JSON lacks a property of {definition.Selector}.")
             : values;
+    }
+
+    /// <summary>
+    /// Throws if a new record has an enum value without a name in a unique index. That is stored as a number, so once it gets a name,
+    /// the store would accept the same value a second time.
+    /// </summary>
+    public void RequireNamedEnums(string id, ReadOnlyMemory<byte> json)
+    {
+        if (nameChecks.Count > 0)
+        {
+            _ = SelectorRun.On(KeyText.Bytes(id), json, nameChecks).ValuesOf(definition.Selector);
+        }
     }
 
     /// <summary>Returns the values that a stored record has in this index.</summary>
@@ -70,6 +91,20 @@ internal sealed class IndexLayout(
         {
             Mismatch = error.Text;
             throw;
+        }
+    }
+
+    private static IEnumerable<Term> UniqueEnumsOf(IndexDefinition definition) =>
+        definition.Selector.Parts.Where(part => definition.IsUnique && part.Kind == TermKind.EnumName);
+
+    private static void RequireName(Term part, Scalar json)
+    {
+        if (json.Bytes is not [(byte)'"', ..])
+        {
+            throw ValueErrors.Refuse(
+                $"{part.Operands[0].SourceName ?? "An enum"} has a value without a name, which a unique index would accept a second time once it gets one",
+                "Store a named value, or give this one a name in its enum."
+            );
         }
     }
 }

@@ -12,7 +12,7 @@ internal sealed class IndexRequest(ILoomStore store, MapIndexes map, IndexLayout
     {
         StoredIndex? before = await definitions.FindAsync(index, ct).ConfigureAwait(false);
         await definitions.RequireNoTableAsync(ct).ConfigureAwait(false);
-        await map.Shape.CheckReadAsync(store, hasRecord: false, ct).ConfigureAwait(false);
+        await map.Shape.RecheckAsync(store, ct).ConfigureAwait(false);
 
         // This comes first, so that no other process of this application finds an index that would hide records from it.
         await new IndexVerifier(store, map, index).RunAsync(ct).ConfigureAwait(false);

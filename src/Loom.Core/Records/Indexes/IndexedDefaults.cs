@@ -20,8 +20,9 @@ internal static class IndexedDefaults
         [
             .. from type in TypesOf(owner)
             from same in type.Properties
-            // A record without a required member cannot be read, so no query can miss it.
-            where same.Name == member.Name && !same.IsRequired
+            // A record without a required member cannot be read, so no query can miss it. A drawn member still
+            // counts as one without a default, because the stored definitions of its indexes say so.
+            where same.Name == member.Name && (!same.IsRequired || StateMembers.IsDrawn(same))
             select PropertyDefault.Of(same, type).Json,
         ];
         if (!Array.TrueForAll(defaults, one => one is { } value && JsonElement.DeepEquals(value, defaults[0]!.Value)))

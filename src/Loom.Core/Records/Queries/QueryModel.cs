@@ -52,7 +52,6 @@ internal sealed record QueryModel(QuerySource Source, Expression Element)
     public Expression BodyOf(LambdaExpression lambda)
     {
         ArgumentNullException.ThrowIfNull(lambda);
-        Navigations.Refuse(lambda.Body);
 
         // The lambda gets the expression of the last Select in each place where it uses the result, and would draw each anew.
         _ = Lambdas.Replace(Element, static node =>

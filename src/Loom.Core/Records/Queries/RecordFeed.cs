@@ -10,7 +10,8 @@ namespace Loom.Core.Records;
 internal sealed class RecordFeed
 {
     private readonly IQueriedMap map;
-    private readonly bool readsObjects;
+    private readonly StoreQuery query;
+    private bool? readsObjects;
 
     /// <param name="map">The map.</param>
     /// <param name="query">The query.</param>
@@ -18,18 +19,19 @@ internal sealed class RecordFeed
     {
         this.map = map;
         Evaluator = new() { Checks = query.Checks is { Count: > 0 } checks ? checks : null };
-
-        // The check of an index has found that a constructor or a setter changes one of the members that it reads.
-        readsObjects = map.Indexes.Added.Any(index =>
-            index.Mismatch is not null
-            && query.Terms.Any(term => term.Has(one => one.Name is { } name && index.Reads(name)))
-        );
+        this.query = query;
     }
 
     public Evaluator Evaluator { get; }
 
     /// <summary>Whether each record needs the application's code, so that the store cannot evaluate it.</summary>
-    public bool NeedsAllRecords => readsObjects || Evaluator.Checks is not null;
+    public bool NeedsAllRecords => ReadsObjects || Evaluator.Checks is not null;
+
+    // This is decided at its first use, when the query has checked the map's shape.
+    private bool ReadsObjects =>
+        readsObjects ??=
+            (!map.Indexes.Shape.Defaults.IsEmpty || map.Indexes.Added.Any(index => index.Mismatch is not null))
+            && query.Terms.Any(term => term.Has(one => one.Name is { } name && IsReadDifferently(name)));
 
     /// <param name="scan">The scan, which must use <see cref="Evaluator"/>.</param>
     /// <param name="record">The record.</param>
@@ -45,7 +47,7 @@ internal sealed class RecordFeed
             index?.RequireSameValues(record);
         }
 
-        bool? matches = version == map.Indexes.Version && !readsObjects ? TryEvaluate(scan, id, json) : null;
+        bool? matches = version == map.Indexes.Version && !ReadsObjects ? TryEvaluate(scan, id, json) : null;
         if (!(matches ?? EvaluateAsRead(scan, id, record)))
         {
             return;
@@ -61,6 +63,14 @@ internal sealed class RecordFeed
             scan.Keep(id.Span, record);
         }
     }
+
+    /// <summary>
+    /// Returns whether a term would get another value from a member than the application does. Either the map's shape has another
+    /// default for it, or the check of an index has found that a constructor or a setter changes it.
+    /// </summary>
+    private bool IsReadDifferently(string member) =>
+        map.Indexes.Shape.Defaults.Differs(member)
+        || map.Indexes.Added.Any(index => index.Mismatch is not null && index.Reads(member));
 
     private bool? TryEvaluate(QueryScan scan, ReadOnlyMemory<byte> id, ReadOnlyMemory<byte> json)
     {

@@ -45,7 +45,12 @@ internal sealed class ChangedType
         present.Type == typeof(float)
         || present.Type == typeof(double)
         || (present.Type == typeof(decimal) && !IsExact(former.Type))
-        || (present.Type.IsEnum && former.Type == typeof(string));
+        || (present.Type.IsEnum && former.Type == typeof(string))
+        || (
+            !present.Type.IsEnum
+            && JsonShapes.HasOwnConverter(present)
+            && (TypeFacts.IsNumber(former.Type) || former.Type == typeof(Guid))
+        );
 
     /// <summary>Returns the change that a member declares, or null if it declares none or needs no check for it.</summary>
     public static ChangedType? Of(JsonPropertyInfo member) =>

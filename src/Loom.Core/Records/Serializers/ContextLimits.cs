@@ -1,6 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-using System.Globalization;
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Core.Values;
@@ -98,48 +95,21 @@ internal static class ContextLimits
         );
 
     /// <summary>
-    /// Returns whether a member is an <c>init</c> property with a default value. Only a new object shows the default,
-    /// so if no object can be created, the property is assumed to have one.
+    /// Returns whether a member is an <c>init</c> property with a default value. Only a blank object shows the default, so
+    /// without one the property is assumed to have it.
     /// </summary>
-    [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "The getter boxes this struct, so it exists.")]
     private static bool LosesDefault(JsonPropertyInfo member, JsonTypeInfo owner)
     {
         if (
-            member is not { AssociatedParameter.IsMemberInitializer: true, IsRequired: false, Get: { } get }
+            member is not { AssociatedParameter.IsMemberInitializer: true, IsRequired: false, Get: not null }
             || StateMembers.IsMandatory(member)
+            || (owner.Type.IsValueType && owner.ConstructorAttributeProvider is null)
         )
         {
             return false;
         }
 
-        if (owner.ConstructorAttributeProvider is not ConstructorInfo constructor)
-        {
-            return !owner.Type.IsValueType;
-        }
-
-        try
-        {
-            object? value = get(constructor.Invoke([.. constructor.GetParameters().Select(SampleOf)]));
-            return value is not null
-                && (
-                    !member.PropertyType.IsValueType
-                    || Nullable.GetUnderlyingType(member.PropertyType) is not null
-                    || !value.Equals(RuntimeHelpers.GetUninitializedObject(member.PropertyType))
-                );
-        }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
-        {
-            return true;
-        }
+        return !BlankObjects.TryRead(owner, BlankObjects.TryCreate(owner), member, out object? value)
+            || !RuntimeHelpers.Equals(value, TypeFacts.ZeroOf(member.PropertyType));
     }
-
-    /// <summary>
-    /// Returns a sample argument for a constructor parameter. Where that is easy, it is not 0 or null, because a
-    /// default may be computed from the parameter.
-    /// </summary>
-    private static object? SampleOf(ParameterInfo parameter) =>
-        parameter.ParameterType is { IsEnum: false } type
-        && Type.GetTypeCode(type) is (>= TypeCode.Boolean and <= TypeCode.Decimal) or TypeCode.String
-            ? Convert.ChangeType(1, type, CultureInfo.InvariantCulture)
-            : null;
 }

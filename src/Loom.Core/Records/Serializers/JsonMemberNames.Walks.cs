@@ -102,6 +102,39 @@ internal sealed partial class JsonMemberNames
         return null;
     }
 
+    /// <summary>Returns a member of the type that a stored value lacks, at any depth, or null if it has all that count.</summary>
+    /// <param name="stored">The stored value.</param>
+    /// <param name="counts">Gets a type and one of its members, and returns whether to look for that member.</param>
+    public JsonPropertyInfo? FirstMissing(JsonElement stored, Func<JsonTypeInfo, JsonPropertyInfo, bool> counts)
+    {
+        if (stored.ValueKind != JsonValueKind.Object)
+        {
+            return stored.ValueKind == JsonValueKind.Array && Element is { } element
+                ? stored
+                    .EnumerateArray()
+                    .Select(one => element.FirstMissing(one, counts))
+                    .FirstOrDefault(one => one is not null)
+                : null;
+        }
+
+        JsonMemberNames reader = ReaderOf(stored);
+        List<JsonPropertyInfo> missing = stored.TryGetProperty("$ref"u8, out _)
+            ? []
+            : [.. reader.Type.Properties.Where(one => counts(reader.Type, one))];
+        foreach (JsonProperty member in stored.EnumerateObject())
+        {
+            Member? known = reader.Find(member.Name);
+            if (known?.Inner?.FirstMissing(member.Value, counts) is { } inner)
+            {
+                return inner;
+            }
+
+            missing.Remove(known?.Source!);
+        }
+
+        return missing.FirstOrDefault();
+    }
+
     private void AddObjects(JsonNode? value, List<(JsonMemberNames, JsonObject)> found)
     {
         if (value is JsonArray list)

@@ -19,6 +19,9 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
     /// <summary>Whether each read must look for a renamed member, because no shape of a map would notice it.</summary>
     private readonly bool looksForRenames;
 
+    // After the first value with an unknown member, each read scans for one, because that is cheaper than an exception.
+    private volatile bool hasMetUnknown;
+
     /// <param name="type">The metadata of the values.</param>
     /// <param name="isPlain">Returns true for a value that need not be read back to test it. If it is null, all values
     /// are read back.</param>
@@ -36,8 +39,7 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
         Format = format;
         names = JsonMemberNames.Of(type);
         marks = names?.Marks;
-        looksForRenames =
-            !hasShape && names?.AllTypes().Any(one => one.Type.Properties.Any(StateMembers.IsMandatory)) == true;
+        looksForRenames = !hasShape && names?.AllTypes().Any(one => one.Type.Kind == JsonTypeInfoKind.Object) == true;
     }
 
     public ValueFormat Format { get; }
@@ -47,10 +49,17 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
 
     public ValueShape Shape => JsonShapes.Of(type);
 
+    public JsonMemberNames? Names => names;
+
+    /// <summary>The private fields that need a declaration before a value is stored as a record (<see cref="PrivateFields"/>).</summary>
+    public string[] ObjectionsToRecord => field ??= ObjectionsTo(names, isRecord: true);
+
     /// <summary>The same serializer for a map that checks its shape.</summary>
     public JsonValues<T> WithShape => field ??= looksForRenames ? new(type, Format, hasShape: true) : this;
 
     private JsonTypeInfo<T> Strict => field ??= StrictJson.Of(type);
+
+    private string[] ObjectionsToAnyValue => field ??= ObjectionsTo(names, isRecord: false);
 
     public byte[] Serialize(T value)
     {
@@ -59,6 +68,7 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
             return JsonSerializer.SerializeToUtf8Bytes(value, type);
         }
 
+        ValueErrors.ThrowIfAny("Loom", typeof(T), ObjectionsToAnyValue);
         byte[] json = Format.WriteTested(value);
         return marks is null ? json : marks.AfterWrite(json);
     }
@@ -75,25 +85,41 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
     {
         JsonTypeInfo actual = type.Options.GetTypeInfo(value.GetType());
         UnnamedCases.Refuse(JsonMemberNames.Of(actual));
+        ValueErrors.ThrowIfAny("Loom", actual.Type, ObjectionsTo(JsonMemberNames.Of(actual), isRecord: true));
         return new JsonFormat(type, actual).WriteTested(value);
     }
 
     public T Deserialize(ReadOnlyMemory<byte> bytes)
     {
         ReadOnlyMemory<byte> json = marks is null ? bytes : marks.BeforeRead(bytes);
+        if (looksForRenames && !hasMetUnknown)
+        {
+            try
+            {
+                return Read(json, Strict);
+            }
+            catch (JsonException)
+            {
+                // The value has an unknown member, or else the read below fails too.
+                hasMetUnknown = true;
+            }
+        }
+
+        if (looksForRenames)
+        {
+            RequireNoRename(json);
+        }
+
         try
         {
-            return Read(json, looksForRenames ? Strict : type);
-        }
-        catch (JsonException) when (looksForRenames)
-        {
-            // A value that lacks a member is only older than that member, unless it has another one in its place.
-            if (FirstUnknown(json) is not null)
-            {
-                throw;
-            }
-
             return Read(json, type);
+        }
+        catch (JsonException cause) when (FirstMissing(json, static (_, member) => member.IsRequired) is { } missing)
+        {
+            throw new JsonException(
+                $"It lacks {NameOf(missing)}, which has no constant default. To read older values, give that property a [DefaultValue], and no [JsonRequired].",
+                cause
+            );
         }
     }
 
@@ -113,6 +139,37 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
 
         using JsonDocument value = JsonDocument.Parse(stored, names.Parsing);
         return names.FirstUnknown(value.RootElement);
+    }
+
+    private static string[] ObjectionsTo(JsonMemberNames? names, bool isRecord) =>
+        [.. (names?.AllTypes() ?? []).SelectMany(one => PrivateFields.Objections(one.Type, isRecord)).Distinct()];
+
+    private static string NameOf(JsonPropertyInfo member) =>
+        $"{TypeFacts.NameOf(member.DeclaringType)}.{JsonFaults.NameOf(member)}";
+
+    /// <summary>A value that lacks a member is only older than that member, unless it has another one in its place.</summary>
+    private void RequireNoRename(ReadOnlyMemory<byte> json)
+    {
+        if (FirstUnknown(json) is { } unknown && FirstMissing(json, IsAlwaysStored) is { } missing)
+        {
+            throw new JsonException(
+                $"It has the unknown property {KeyText.Show(unknown)}, and lacks {NameOf(missing)}. If you have renamed that property, put [JsonPropertyName] with the stored name on it. If the stored one is not needed, name it in [LoomRemoved] on its class."
+            );
+        }
+
+        static bool IsAlwaysStored(JsonTypeInfo owner, JsonPropertyInfo member) =>
+            StateMembers.Has(member, owner) && StateMembers.IsAlwaysWritten(member);
+    }
+
+    private JsonPropertyInfo? FirstMissing(ReadOnlyMemory<byte> json, Func<JsonTypeInfo, JsonPropertyInfo, bool> counts)
+    {
+        if (names is null)
+        {
+            return null;
+        }
+
+        using JsonDocument value = JsonDocument.Parse(json, names.Parsing);
+        return names.FirstMissing(value.RootElement, counts);
     }
 
     private static T Read(ReadOnlyMemory<byte> json, JsonTypeInfo<T> contract)

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.Serialization;
 using Loom.Core.Shapes;
 using Loom.Core.Values;
@@ -26,9 +27,12 @@ internal sealed class MessagePackValues<T>(
         $"Make {baseType} abstract, and mark it with MessagePack's [MessagePackObject(true), UnionTag<{derived}>(0)].";
 
     public override bool Ignores(StateField field) =>
-        field.IsIgnored
+        base.Ignores(field)
         || field.Find<IgnoreDataMemberAttribute>() is not null
         || field.Find<IgnoreMemberAttribute>() is not null;
+
+    public override IEnumerable<Type> DerivedTypesOf(Type type) =>
+        type.GetCustomAttributes<UnionTagAttribute>().Select(tag => tag.CaseType).OfType<Type>();
 
     public byte[] Serialize(T value) =>
         value is null ? MessagePackSerializer.Serialize(value, options) : WriteTested(value);

@@ -1,5 +1,6 @@
 using Loom.Core.Model;
 using Loom.Core.Shapes;
+using Loom.Core.Values;
 
 namespace Loom.Core.Records;
 
@@ -45,10 +46,16 @@ internal static class Serializers
     /// Serializes the value of a key or a map. It also refuses Loom's own results, which are fine elsewhere: the step
     /// of a job may return one.
     /// </summary>
-    public static byte[] WriteRecord<T>(this ILoomSerializer<T> serializer, T value) =>
-        !typeof(T).IsValueType && value is ILoomResult or IEnumerable<KeyValue>
-            ? throw TypedErrors.NoValue(value is ILoomResult ? value.GetType() : typeof(KeyValue))
-            : serializer.Write(value);
+    public static byte[] WriteRecord<T>(this ILoomSerializer<T> serializer, T value)
+    {
+        if (!typeof(T).IsValueType && value is ILoomResult or IEnumerable<KeyValue>)
+        {
+            throw TypedErrors.NoValue(value is ILoomResult ? value.GetType() : typeof(KeyValue));
+        }
+
+        ValueErrors.ThrowIfAny("Loom", typeof(T), (serializer as JsonValues<T>)?.ObjectionsToRecord ?? []);
+        return serializer.Write(value);
+    }
 
     public static T Read<T>(this ILoomSerializer<T> serializer, KeyName key, ReadOnlyMemory<byte> bytes)
     {

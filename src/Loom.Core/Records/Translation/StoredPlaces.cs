@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Core.Model;
-using Loom.Core.Shapes;
 using Loom.Core.Values;
 
 namespace Loom.Core.Records;
@@ -168,9 +167,10 @@ internal sealed class StoredPlaces
         }
     }
 
-    /// <summary>Reads a sample record, because only the code of a class knows the comparer of its set or dictionary.</summary>
+    /// <summary>Looks at a blank object, because only the constructor of a class knows the comparer of its set or dictionary.</summary>
     private static object? ComparerOf(JsonTypeInfo contract, JsonPropertyInfo member) =>
-        new SampleObjects(contract).TryReadWhole() is { } owner && member.Get!(owner) is { } collection
+        BlankObjects.TryRead(contract, BlankObjects.TryCreate(contract), member, out object? collection)
+        && collection is not null
             ? Collections.ComparerOf(collection)
             : null;
 

@@ -64,6 +64,12 @@ internal static class CorrectCommand
         (byte[] value, string[] removed) = input.AsSpan().StartsWith("base64:"u8)
             ? (BytesOf(input), [])
             : JsonOf(input, old);
+        if (MayAddProperty(old.Span, value))
+        {
+            // The map's shape may lack that property, and an application's next put would then drop it.
+            await map.RequireReadsAsync();
+        }
+
         PutOperation put = new(record.Key, RecordVersion.Add(version, value)) { KeepLease = true };
         Revision written = await map.WriteIfUnchangedAsync(record, revision, put);
         map.Session.Data.LineOrJson($"OK\t{written.Number}", new MapChangeOutput(written.Number));
@@ -134,6 +140,27 @@ internal static class CorrectCommand
         value.ValueKind is JsonValueKind.True or JsonValueKind.False
             ? "boolean"
             : value.ValueKind.ToString().ToLowerInvariant();
+
+    private static bool MayAddProperty(ReadOnlySpan<byte> old, ReadOnlySpan<byte> next)
+    {
+        JsonDocumentOptions options = new() { MaxDepth = RecordJson.MaxDepth };
+        return RecordJson.Readable(old) is null
+            || RecordJson.Readable(next) is null
+            || PathsOf(JsonElement.Parse(next, options)).Except(PathsOf(JsonElement.Parse(old, options))).Any();
+    }
+
+    /// <summary>Returns the path of each property at any depth. All elements of a list have the same path.</summary>
+    private static IEnumerable<string> PathsOf(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Object => value
+                .EnumerateObject()
+                .SelectMany(property =>
+                    PathsOf(property.Value).Prepend("").Select(inner => $"/{property.Name}{inner}")
+                ),
+            JsonValueKind.Array => value.EnumerateArray().SelectMany(PathsOf),
+            _ => [],
+        };
 
     private static IEnumerable<string> NamesOf(JsonElement value) =>
         value.ValueKind == JsonValueKind.Object ? value.EnumerateObject().Select(property => property.Name) : [];

@@ -40,7 +40,7 @@ internal static class ShapeImport
     private static MapShape Unite(string map, MapShape own, MapShape exported)
     {
         // The map's classes will read the exported records, so the rules are those for a reader of these records.
-        if (own.RefusalsBy(exported, map, writes: false).Any())
+        if (own.RefusalsBy(exported, map, writes: false, indexed: []).Any())
         {
             throw CommandException.Failure(
                 $"the records of the file do not fit the shape of the map {map}, and nothing was imported. Only the file has: {Difference(exported, own)}. Only the map has: {Difference(own, exported)}",

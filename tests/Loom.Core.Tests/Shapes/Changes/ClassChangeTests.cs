@@ -66,7 +66,7 @@ internal sealed class ClassChangeTests
         await Server.Start(store, "m", old).PutAsync(1, "Ann", Sample.First);
 
         string message = await RefusalAsync(store, next);
-        Assert.That(message, Does.Contain("They would be read as false, and not as true"));
+        Assert.That(message, Does.Contain("Loom cannot know its default"));
 
         next.Follow(message);
         Compiler.Compile([next], hasContext: false);

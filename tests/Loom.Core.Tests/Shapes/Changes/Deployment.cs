@@ -16,7 +16,7 @@ internal sealed class Deployment(ClassChange change, ClassForm form)
     private readonly SourceRelease old = new(form, change.Old);
     private readonly SourceRelease next = new(form, change.New, change.Unfit);
 
-    /// <summary>The release that is making its first call, which is the only one that Loom may refuse.</summary>
+    /// <summary>The release that is making its first call or adding an index, which are the only calls that Loom may refuse.</summary>
     private SourceRelease? starting;
 
     public IEnumerable<SourceRelease> Releases => earlier is null ? [old, next] : [earlier, old, next];
@@ -71,7 +71,9 @@ internal sealed class Deployment(ClassChange change, ClassForm form)
         await WriteInTurnsAsync(running, deployed);
 
         Server alone = start(next);
+        starting = next;
         Func<Sample, Task<int[]>>? find = await alone.AddIndexAsync();
+        starting = null;
         await ExpectKeysAsync(find, Sample.First, [Untouched, OfOld]);
 
         Server rolledBack = start(old);

@@ -58,7 +58,7 @@ internal sealed partial class SourceRelease
 
     public void Follow(string message)
     {
-        Source = Advice.Apply(message, Source);
+        Source = Advice.Apply(WithValueOfInitializer(message), Source);
         followed = message;
     }
 
@@ -84,6 +84,29 @@ internal sealed partial class SourceRelease
         return Set(record, "Lines", lines);
     }
 
+    /// <summary>Where Loom cannot see an initializer, its error leaves the value of the attribute to the reader.</summary>
+    private string WithValueOfInitializer(string message)
+    {
+        if (
+            column.Default is not { } value
+            || !message.Contains("such as that of an initializer", StringComparison.Ordinal)
+        )
+        {
+            return message;
+        }
+
+        string arguments = ValueOf(Sample.First) switch
+        {
+            decimal or TimeSpan => FormattableString.Invariant($"typeof({column.Type}), \"{ValueOf(Sample.First)}\""),
+            DateTime time => $"typeof(DateTime), \"{time:O}\"",
+            _ => value,
+        };
+        return DeclaredValue()
+            .Replace(message, match =>
+                match.Groups[1].Success ? $"= {value}{match.Groups[1]}" : $"DefaultValue({arguments})]"
+            );
+    }
+
     private static FieldInfo? FieldOf(object target, string property) =>
         target.GetType().GetField($"<{property}>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic);
 
@@ -97,6 +120,9 @@ internal sealed partial class SourceRelease
 
     [GeneratedRegex(@"(?<=\w)#")]
     private static partial Regex NumberSign();
+
+    [GeneratedRegex(@"DefaultValue\(.*?\)\]|(?<=`|\} )= [^`;]*(;?`)")]
+    private static partial Regex DeclaredValue();
 
     private Type TypeNamed(string name) => assembly.GetType($"{name}{Number}", throwOnError: true)!;
 }

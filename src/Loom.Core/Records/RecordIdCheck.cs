@@ -1,0 +1,52 @@
+using Loom.Core.Model;
+using Loom.Core.Shapes;
+using Loom.Core.Values;
+
+namespace Loom.Core.Records;
+
+/// <summary>Rejects a record whose own id differs from its key, because <c>PutAsync(record.Id, record)</c> would then duplicate it.</summary>
+/// <remarks>
+/// The id is the property that EF Core would take as the key. It is compared with the key, or with the last part of a tuple, if the
+/// two have the same type. A map from addresses to users with a numeric id has no such check.
+/// </remarks>
+internal static class RecordIdCheck<TKey, TValue>
+{
+    private static readonly Type KeyType = KeyFormat.IsTuple(typeof(TKey))
+        ? typeof(TKey).GenericTypeArguments[^1]
+        : typeof(TKey);
+    private static readonly StateField? Id = FindId();
+    private static readonly KeyPartFormat? Format = Id is null ? null : new(TypeOf(Id), isIndexed: false);
+
+    /// <param name="map">The name of the map.</param>
+    /// <param name="id">The record's key, as it is stored.</param>
+    /// <param name="value">The record.</param>
+    /// <exception cref="ArgumentException">The record's id is not its key.</exception>
+    public static void Require(string map, string id, TValue value)
+    {
+        ReadOnlySpan<char> lastPart = id.AsSpan(id.LastIndexOf(KeyFormat.Separator) + 1);
+        if (Id is not null && (Id.Field.GetValue(value) is not { } own || !lastPart.SequenceEqual(Format!.Write(own))))
+        {
+            throw new ArgumentException(
+                $"{TypeFacts.NameOf(typeof(TValue))}.{Id.Name} differs from the key of the record {KeyText.Show($"{map}/r/{id}")}. A map generates no ids, so a later put under that property would make a second record. Nothing was applied. Set {Id.Name} to the key first, for example from NextIdAsync. If the key of this map means something else, create the map with new LoomMapOptions {{ KeyIsId = false }}.",
+                nameof(value)
+            );
+        }
+    }
+
+    private static Type TypeOf(StateField field) =>
+        Nullable.GetUnderlyingType(field.Field.FieldType) ?? field.Field.FieldType;
+
+    private static StateField? FindId() =>
+        !TypeFacts.IsOfRuntime(typeof(TValue)) && EntityRules.KeyOf(typeof(TValue)) is { } id && CanBeKey(TypeOf(id))
+            ? id
+            : null;
+
+    /// <summary>An <c>int</c> can be the id under a key that is a <c>long</c>, or that wraps one.</summary>
+    private static bool CanBeKey(Type id) =>
+        id == KeyType
+        || (
+            !id.IsEnum
+            && !KeyType.IsEnum
+            && KeyPart.FormOf(id, isIndexed: false) == new KeyPartFormat(KeyType, isIndexed: false).Form
+        );
+}
