@@ -15,8 +15,8 @@ public sealed class LoomMapOptions
     public TimeSpan ContentionTimeout { get; set; } = CommitLoop.DefaultTimeout;
 
     /// <summary>
-    /// Whether the map compares its classes with the stored records before it uses them. The default is true. With false, the rename
-    /// of a property may silently read its default, as for a plain key, and each put reads the old record first. That is for an application with more than about 12,000 maps.
+    /// Whether the map compares its classes with the stored records before it uses them. The default is true. With false, a renamed
+    /// property fails only the read of a record, as for a plain key, and each put reads the old record first. That is for an application with more than about 12,000 maps.
     /// </summary>
     public bool ChecksShape { get; set; } = true;
 

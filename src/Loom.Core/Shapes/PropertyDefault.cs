@@ -57,6 +57,7 @@ internal sealed record PropertyDefault(JsonElement? Json, bool IsRequired)
         object? value = ArgumentOf(member, new Constructors(owner.Type).Usual);
         if (
             StateMembers.IsDrawn(member)
+            && TypeFacts.IsScalar(member.PropertyType)
             && BlankObjects.TryRead(owner, BlankObjects.TryCreate(owner), member, out object? first)
             && BlankObjects.TryRead(owner, BlankObjects.TryCreate(owner), member, out object? second)
             && Equals(first, second)

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
@@ -65,7 +66,6 @@ internal static class BlankObjects
         [
             .. owner.Properties.Where(member =>
                 member is { IsRequired: false, Get: not null, Set: not null }
-                && TypeFacts.IsScalar(member.PropertyType)
                 && StateMembers.IsAlwaysWritten(member)
                 && !StateMembers.HasDeclaredDefault(member)
             ),
@@ -77,13 +77,33 @@ internal static class BlankObjects
             if (
                 TryRead(owner, first, member, out object? one)
                 && TryRead(owner, second, member, out object? other)
-                && (!Equals(one, other) || IsMoment(one))
+                && IsDrawn(one, other, depth: 0)
             )
             {
                 member.IsRequired = true;
                 StateMembers.NoteDrawn(member);
             }
         }
+    }
+
+    /// <summary>Compares the values of two blank objects, also inside an id or another object of the application.</summary>
+    private static bool IsDrawn(object? one, object? other, int depth)
+    {
+        const int MaxDepth = 4;
+        if (one is null || other is null || one.GetType() != other.GetType())
+        {
+            return false;
+        }
+
+        Type type = one.GetType();
+        return TypeFacts.IsScalar(type)
+            ? !one.Equals(other) || IsMoment(one)
+            : depth < MaxDepth
+                && !TypeFacts.IsOfRuntime(type)
+                && one is not IEnumerable
+                && Array.Exists(StateField.Of(type), field =>
+                    field.IsStored && IsDrawn(field.Field.GetValue(one), field.Field.GetValue(other), depth + 1)
+                );
     }
 
     /// <summary>Returns whether a value is a time that .NET has no constant for. Two objects cannot tell it from <c>DateTime.Today</c>.</summary>

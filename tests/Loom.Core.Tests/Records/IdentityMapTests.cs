@@ -541,6 +541,7 @@ internal sealed class IdentityMapTests
 
     private sealed class Report
     {
+        [System.Text.Json.Serialization.JsonIgnore]
         private string? cached;
 
         public string Title { get; set; } = "";

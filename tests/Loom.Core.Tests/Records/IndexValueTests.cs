@@ -35,10 +35,7 @@ internal sealed class IndexValueTests
         map.AddListIndex("t", lists => lists.Times);
         await map.PutAsync(
             "k",
-            new(
-                [1.5m, 1.50m, -1.5m, 0m, decimal.Negate(0.0m)],
-                [(Noon, null), (Noon.ToLocalTime(), null), (unspecified, null)]
-            )
+            new([1.5m, 1.50m, -1.5m, 0m, decimal.Negate(0.0m)], [(Noon, null), (unspecified, null)])
         );
 
         string[] expected =

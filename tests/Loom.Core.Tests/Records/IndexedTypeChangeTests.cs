@@ -258,8 +258,10 @@ internal sealed class IndexedTypeChangeTests
         private Grown()
             : this("", 0, 0) { }
 
+        [DefaultValue(true)]
         public bool IsActive { get; init; } = true;
 
+        [DefaultValue(NewState.Sending)]
         public NewState State { get; init; } = NewState.Sending;
 
         public string Note { get; init; } = "";

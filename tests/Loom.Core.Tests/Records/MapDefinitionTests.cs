@@ -91,8 +91,11 @@ internal sealed class MapDefinitionTests
         await Plain(store).PutAsync(1, Ann);
         Assert.That(() => byToken.RebuildAsync(), Refused(LoomErrorCode.IndexNotBuilt));
 
-        Assert.That(await map.OrderBy(user => user.Token).KeysPassingOverAsync("token"), Is.EqualTo([1]));
-        await map.UpdateAsync(1, old => old);
+        await Assert.ThatAsync(
+            () => map.OrderBy(user => user.Token).KeysAsync(),
+            Refused(LoomErrorCode.UnreadableRecord)
+        );
+        await map.PutAsync(1, new());
         Assert.That(await map.OrderBy(user => user.Token).KeysByIndexAsync("token"), Is.EqualTo([1]));
     }
 
@@ -278,7 +281,7 @@ internal sealed class MapDefinitionTests
     }
 
     [Test]
-    public async Task An_index_on_a_default_that_differs_at_each_read_is_refused_until_that_is_stored()
+    public async Task An_index_on_a_default_that_differs_at_each_read_is_refused_until_one_is_declared()
     {
         ILoomStore store = SuiteStore.Open();
         await Plain(store).PutAsync(1, Ann);
@@ -286,14 +289,12 @@ internal sealed class MapDefinitionTests
         LoomIndex byToken = map.AddIndex("token", user => user.Token);
         Assert.That(
             () => byToken.RebuildAsync(),
-            Refused(LoomErrorCode.IndexNotBuilt)
-                .And.Message.Contains("await map.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent)")
+            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("[DefaultValue]")
         );
 
-        await map.UpdateInStepsAsync(record => record, LoomUpdate.Idempotent);
-        await byToken.RebuildAsync();
-        Guid token = (await map.GetAsync(1))!.Token;
-        Assert.That(await map.Where(user => user.Token == token).KeysByIndexAsync("token"), Is.EqualTo(new[] { 1 }));
+        LoomMap<int, WithDeclaredToken> declared = new(store, "m", new LoomMapOptions { ChecksShape = false });
+        await declared.AddIndex("token", user => user.Token).RebuildAsync();
+        Assert.That(await declared.Where(user => user.Token == Guid.Empty).KeysByIndexAsync("token"), Is.EqualTo([1]));
     }
 
     [Test]
@@ -389,6 +390,14 @@ internal sealed class MapDefinitionTests
         return (map, map.AddIndex("age", user => user.Age));
     }
 
+    [LoomRemoved("Email", "Age", "Notes")]
+    internal sealed class WithDeclaredToken
+    {
+        [System.ComponentModel.DefaultValue(typeof(Guid), "00000000-0000-0000-0000-000000000000")]
+        public Guid Token { get; set; } = Guid.NewGuid();
+    }
+
+    [LoomRemoved("Email", "Age", "Notes")]
     internal sealed class WithToken
     {
         public Guid Token { get; set; } = Guid.NewGuid();

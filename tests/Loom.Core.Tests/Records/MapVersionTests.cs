@@ -113,7 +113,7 @@ internal sealed class MapVersionTests
         ILoomStore store = SuiteStore.Open();
         LoomMap<int, User> between = Second(store);
         between.KeepWritingVersion(1, LoomSerializer.Json<User>(), user => user with { Age = user.Age / 12 });
-        await store.PutAsync("m/r/00000000000000000001", """{"Email":null,"Age":1,"Unknown":7}""");
+        await store.PutAsync("m/r/00000000000000000001", """{"Email":null,"Age":1,"Notes":"","Unknown":7}""");
         await between.UpdateAsync(1, old => old! with { Age = old.Age + 12 });
         await between.PutAsync(2, new User(null, 36));
         Assert.That(await Plain(store).SumAsync(user => user.Age), Is.EqualTo(2 + 3));

@@ -202,7 +202,7 @@ public sealed partial class UnknownMemberTests
             Is.EqualTo("""{"Name":"b","x":1}""")
         );
         Assert.That(
-            Update(LoomSerializer.Json<Renamed>(), """{"Old":"a","Note":"n","Hidden":1}""", old =>
+            Update(LoomSerializer.Json<Renamed>(), """{"Old":"a","Name":"a","Note":"n","Hidden":1}""", old =>
                 new() { Name = old.Name + "b" }
             ),
             Is.EqualTo("""{"Name":"ab","Length":2,"Hidden":1}""")
@@ -214,7 +214,7 @@ public sealed partial class UnknownMemberTests
     [Needs(Need.OwnStore)]
     public void A_getter_that_throws_on_the_old_value_does_not_stop_its_repair() =>
         Assert.That(
-            Update(LoomSerializer.Json<Renamed>(), """{"X":1}""", _ => new() { Name = "a" }),
+            Update(LoomSerializer.Json<Renamed>(), """{"X":1,"Name":null}""", _ => new() { Name = "a" }),
             Is.EqualTo("""{"X":1,"Name":"a","Length":1}""")
         );
 

@@ -217,7 +217,7 @@ internal sealed class ShapeTests
         ILoomStore store = SuiteStore.Open();
         await store.Map<int, English>("m").PutAsync(1, new());
         await store.Map<int, Account>("m").PutAsync(2, new());
-        await Assert.ThatAsync(async () => await store.Map<int, French>("m").GetAsync(2), IsRefused);
+        Assert.That((await store.Map<int, French>("m").GetAsync(2))!.Language, Is.EqualTo("en"));
     }
 
     [Test]

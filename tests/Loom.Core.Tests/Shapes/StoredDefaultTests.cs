@@ -116,6 +116,10 @@ internal sealed partial class StoredDefaultTests
 
         await Assert.ThatAsync(async () => await old.GetAsync(2), IsUnreadable());
         await Assert.ThatAsync(async () => await store.GetAsync<WithToken>("k"), IsUnreadable());
+        await Assert.ThatAsync(
+            async () => await store.GetAsync<WithTypedId>("k"),
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord)
+        );
         await store.PutAsync("k", new Account(1));
         Assert.That((await store.GetAsync<WithIdFixed>("k"))!.Extra, Is.EqualTo(Guid.Empty));
     }
@@ -230,6 +234,15 @@ internal sealed partial class StoredDefaultTests
         public string Name { get; set; } = "";
 
         public Guid Token { get; set; } = Guid.NewGuid();
+    }
+
+    private readonly record struct TicketId(Guid Value);
+
+    private sealed class WithTypedId
+    {
+        public string Name { get; set; } = "";
+
+        public TicketId Ticket { get; set; } = new(Guid.NewGuid());
     }
 
     [LoomRemoved("Token")]

@@ -105,7 +105,7 @@ internal static class IndexErrors
     public static LoomException UnknownValue(MapIndexes map, IndexLayout index, ReadOnlyMemory<byte> entry) =>
         new(
             LoomErrorCode.IndexNotBuilt,
-            $"The index '{index.Name}' ({index.Definition}) has no value for the record {Show(map, KeyText.Of(index.Definition.Split(entry).Id))}, so queries cannot use it. If that record lacks the indexed property, give the property a constant default, as with [DefaultValue], or store its value in all records with: {Rewrite}. If a newer release has changed the property's type, only that release can use an index on it. If the record is no JSON, has a wrong type there, or has too many indexed values, put it again or delete it."
+            $"The index '{index.Name}' ({index.Definition}) has no value for the record {Show(map, KeyText.Of(index.Definition.Split(entry).Id))}, so queries cannot use it. If that record lacks the indexed property, give the property a constant default with [DefaultValue]. If a newer release has changed the property's type, only that release can use an index on it. If the record is no JSON, has a wrong type there, or has too many indexed values, put it again or delete it."
         );
 
     public static LoomException CannotIndex(string record, Exception reason) =>

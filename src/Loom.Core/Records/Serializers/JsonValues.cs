@@ -117,7 +117,7 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
         catch (JsonException cause) when (FirstMissing(json, static (_, member) => member.IsRequired) is { } missing)
         {
             throw new JsonException(
-                $"It lacks {NameOf(missing)}, which has no constant default. To read older values, give that property a [DefaultValue], and no [JsonRequired].",
+                $"It lacks {NameOf(missing)}, which has no constant default. To read older values, give that property a [DefaultValue], or make it nullable without an initializer. It must have no [JsonRequired].",
                 cause
             );
         }
