@@ -2,7 +2,6 @@ using System.Diagnostics.Metrics;
 using System.Text.Json;
 using Loom.Core.Diagnostics;
 using Loom.Core.Model;
-using Loom.Core.Records;
 using Loom.Core.Runtime;
 using Loom.Raft;
 using Loom.Store.Access;
@@ -188,7 +187,7 @@ public sealed partial class LoomStore : ILoomReplica
 
         // This store is not disposed of, because that would close the replica.
         LoomStore trusted = new(Access.Awaited);
-        return await CursorKeys.DeriveAsync(trusted, map, partialReader, cancellationToken).ConfigureAwait(false);
+        return await CursorSecret.DeriveKeyAsync(trusted, map, partialReader, cancellationToken).ConfigureAwait(false);
     }
 
     (string Name, long Rights)? ILoomStore.FindUser()

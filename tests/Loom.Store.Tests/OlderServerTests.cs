@@ -1,4 +1,3 @@
-using Loom.Administration;
 using Loom.Raft.Model;
 using Loom.TestNodes;
 using Loom.TestSupport;

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Loom.Client.Protos;
-using Loom.Core.Records;
 
 namespace Loom.Client.Calls;
 
@@ -33,14 +32,14 @@ internal static class CursorKeyCall
         try
         {
             return response.Key.IsEmpty
-                ? await CursorKeys.DeriveAsync(client, map, partialReader: "", token).ConfigureAwait(false)
+                ? await CursorSecret.DeriveKeyAsync(client, map, partialReader: "", token).ConfigureAwait(false)
                 : response.Key.ToByteArray();
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.PermissionDenied)
         {
             throw new LoomException(
                 LoomErrorCode.FeatureNotSupported,
-                $"A server of version 0.9 cannot provide the key that encrypts the cursors of pages. Nothing was applied. Upgrade the servers, or let this user read and write the key {CursorKeys.SecretName}.",
+                $"A server of version 0.9 cannot provide the key that encrypts the cursors of pages. Nothing was applied. Upgrade the servers, or let this user read and write the key {CursorSecret.Name}.",
                 WriteOutcome.NotApplied,
                 refusal
             );

@@ -13,7 +13,7 @@ namespace Loom.Store.Replica;
 /// Makes sure that an observer's data outlasts its process while it may be the last copy (rule H3). It keeps the folder
 /// fit for a backup, decides whether the folder stays at a stop, and clears up after earlier observers.
 /// </summary>
-internal sealed class ObserverCopy : IDisposable
+internal sealed class ObserverCopy : IObserverCopy
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -38,7 +38,6 @@ internal sealed class ObserverCopy : IDisposable
         running = RunAsync();
     }
 
-    /// <summary>Decides whether the folder stays. Call it while the node is still open.</summary>
     public async Task PrepareCloseAsync()
     {
         timer.Dispose();
@@ -54,7 +53,6 @@ internal sealed class ObserverCopy : IDisposable
         }
     }
 
-    /// <summary>Unlocks the folder, and deletes it unless it stays. Call it after the node has closed.</summary>
     public void Dispose()
     {
         timer.Dispose();

@@ -179,7 +179,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// The folder of an observer, which is deleted after the node has closed unless it may be the last copy. It is null
     /// on a member.
     /// </summary>
-    public ObserverCopy? Scratch { get; init; }
+    public IObserverCopy? Scratch { get; init; }
 
     /// <summary>Batches the lease renewals of all callers on their way to the log.</summary>
     public LeaseRenewals Renewals { get; private set; }

@@ -1,6 +1,5 @@
 using System.Linq.Expressions;
 using Loom.Core.Model;
-using Loom.Core.Records;
 using Loom.Store.Rules;
 using Loom.TestNodes;
 using Loom.TestSupport;

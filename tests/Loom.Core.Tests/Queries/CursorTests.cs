@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Text;
-using Loom.Administration;
 using Loom.Core.Records;
 using Loom.Testing;
 using Loom.TestNodes;

@@ -1,5 +1,4 @@
 using Loom.TestNodes;
-using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
 

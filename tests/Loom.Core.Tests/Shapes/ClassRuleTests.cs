@@ -12,7 +12,7 @@ namespace Loom.Core.Tests.Shapes;
 [OnEachStore]
 public sealed partial class ClassRuleTests
 {
-    private static Constraint IsRejected(string text) =>
+    private static ContainsConstraint IsRejected(string text) =>
         Throws.TypeOf<NotSupportedException>().With.Message.Contains(text);
 
     [Test]

@@ -12,7 +12,7 @@ namespace Loom.Core.Tests.Shapes;
 [OnEachStore]
 internal sealed partial class StoredDefaultTests
 {
-    private static Constraint IsRefused(string text) =>
+    private static ContainsConstraint IsRefused(string text) =>
         ErrorCode.IsThrown(LoomErrorCode.ShapeMismatch).And.Message.Contains(text);
 
     [Test]

@@ -117,6 +117,6 @@ internal sealed class CursorCipher(ILoomStore store, string map, StoreQuery quer
     {
         mapKey ??= await CursorKeys.OfAsync(store, map, ct).ConfigureAwait(false);
         byte[] purpose = [.. cursor.AsSpan(0, 1 + SaltBytes), .. QueryHash];
-        return new(HKDF.Expand(HashAlgorithmName.SHA256, mapKey, CursorKeys.KeyBytes, purpose), TagBytes);
+        return new(HKDF.Expand(HashAlgorithmName.SHA256, mapKey, CursorSecret.KeyBytes, purpose), TagBytes);
     }
 }

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Loom.Core.Records;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Maps;
 
@@ -52,7 +51,7 @@ internal static class SequenceExport
     }
 
     /// <summary>Returns false if the user may not write the sequence.</summary>
-    private static async Task<bool> TryRaiseAsync(ILoomStore store, string name, long last, CancellationToken token)
+    private static async Task<bool> TryRaiseAsync(LoomClient store, string name, long last, CancellationToken token)
     {
         byte[] key = Encoding.UTF8.GetBytes(IdBlocks.KeyOf(name));
         try
