@@ -118,6 +118,8 @@ internal sealed class BurstTests
         map.AddIndex("fifty", value => value);
         await client.CommitAsync(t => Enumerable.Range(0, 150).ToList().ForEach(key => t.Put(map, key, key / 50)));
 
+        // The first cursor of a map needs one more request, for the key that encrypts it.
+        await map.ToPageAsync(1);
         int before = server.Calls;
         Page<LoomRecord<int, int>> newest = await map.OrderBy(value => value).Reverse().WithKeys().ToPageAsync(20);
         Assert.That(newest.Items.Select(record => record.Key), Is.EqualTo(Enumerable.Range(130, 20).Reverse()));

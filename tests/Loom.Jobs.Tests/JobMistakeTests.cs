@@ -81,7 +81,7 @@ internal sealed class JobMistakeTests
         );
         Assert.That(
             dead.GetPayload<RenamedMail>,
-            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("lacks the property 'To'")
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("unknown property 'To'")
         );
         Assert.That(() => dead.GetResult<int>(), Throws.InvalidOperationException.With.Message.Contain("no mailbox"));
 
@@ -108,7 +108,7 @@ internal sealed class JobMistakeTests
         Assert.That(done.GetResult<Mail>(), Is.EqualTo(ToAnn));
         Assert.That(
             done.GetResult<RenamedMail>,
-            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("lacks the property 'To'")
+            ErrorCode.IsThrown(LoomErrorCode.UnreadableRecord).And.Message.Contain("unknown property 'To'")
         );
     }
 
