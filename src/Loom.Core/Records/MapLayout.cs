@@ -145,7 +145,7 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
         byte[] bytes = format.Serializer.WriteRecord(value);
         if (keyIsId)
         {
-            RecordIdCheck<TKey, TValue>.Require(Name, id, value);
+            RecordIdCheck<TKey, TValue>.Require(Name, id, value, isUpdate: basis != 0);
         }
 
         return new(bytes, IndexedValuesOf(id, bytes), basis);

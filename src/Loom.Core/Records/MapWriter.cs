@@ -39,7 +39,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
                 ct
             )
             .ConfigureAwait(false);
-        RecordOrigins.NoteWrite(writer.Store, map.KeyOf(id), value, at);
+        RecordOrigins.NoteWrite(writer.Store, map.KeyOf(id), value, next.Bytes, at);
         return at;
     }
 
@@ -122,7 +122,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         }
     }
 
-    private long OriginOf(string id, TValue value) => RecordOrigins.Of(writer.Store, map.KeyOf(id), value);
+    private RecordOrigin? OriginOf(string id, TValue value) => RecordOrigins.Of(writer.Store, map.KeyOf(id), value);
 
     private NewRecord PreparePut(string id, TValue value)
     {
@@ -134,9 +134,9 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     /// <summary>Moves the origin of an object to the revision of its put, so that it can be put again. Returns that revision.</summary>
     private Revision Advance(string id, TValue value, NewRecord next, Revision written)
     {
-        if (next.Origin != RecordOrigins.None)
+        if (next.Origin is not null)
         {
-            RecordOrigins.Note(writer.Store, map.KeyOf(id), value, written);
+            RecordOrigins.Note(writer.Store, map.KeyOf(id), value, next.Bytes, written);
         }
 
         return written;
@@ -149,11 +149,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             await map.Shape.CheckWriteAsync(writer.Store, pauseAfter: null, ct).ConfigureAwait(false);
         }
 
-        if (
-            map.Version == 1
-            && next.Origin == RecordOrigins.None
-            && map.Shape.SeenIn(writer.Store) is { AllowsBlindPut: true } seen
-        )
+        if (map.Version == 1 && next.Origin is null && map.Shape.SeenIn(writer.Store) is { AllowsBlindPut: true } seen)
         {
             Transaction put = new([seen.Key.IsUnchanged(map.VersionKey)], [map.WriteOf(id, next, lease)], []);
             try

@@ -20,14 +20,14 @@ internal static class MapWrites
         LeaseId? lease
     )
     {
-        if (next is { Origin: not RecordOrigins.None })
+        if (next is { Origin: { } origin })
         {
-            await RecordOrigins.RequireCurrentAsync(reader, map.KeyOf(id), next.Origin).ConfigureAwait(false);
+            await RecordOrigins.RequireCurrentAsync(reader, map.KeyOf(id), origin).ConfigureAwait(false);
         }
 
         bool readsOld =
             map.Version > 1
-            || next is { Basis: not 0 } or { Origin: not RecordOrigins.None }
+            || next is { Basis: not 0 } or { Origin: not null }
             || (
                 next is null
                     ? await HasVersionsAsync(map, reader).ConfigureAwait(false)

@@ -9,6 +9,6 @@ namespace Loom.Core.Records;
 /// write is no update (<see cref="Updates.Continues"/>).</param>
 internal sealed record NewRecord(byte[] Bytes, IndexValues[] Indexed, long Basis)
 {
-    /// <summary>The revision after which the record must not have changed (<see cref="RecordOrigins"/>).</summary>
-    public long Origin { get; init; } = RecordOrigins.None;
+    /// <summary>The state from which the record must not have changed, or null for none (<see cref="RecordOrigins"/>).</summary>
+    public RecordOrigin? Origin { get; init; }
 }

@@ -46,7 +46,7 @@ internal static class PlainRecords
         T? value = store.TryGet(bytes, buffers.Value, out revision)
             ? serializer.Read(key, buffers.Value.WrittenMemory)
             : default;
-        RecordOrigins.Note(store, bytes.Span, value, revision);
+        RecordOrigins.Note(store, bytes.Span, value, buffers.Value.WrittenSpan, revision);
         spare = buffers.Value.Capacity <= KeptValueBytes ? buffers : null;
         return value;
     }
@@ -122,7 +122,7 @@ internal static class PlainRecords
         byte[] key,
         byte[] next,
         LeaseId lease,
-        long origin,
+        RecordOrigin origin,
         ILoomSerializer<T> serializer
     )
     {
@@ -184,18 +184,18 @@ internal static class PlainRecords
         ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(writer.Store);
         byte[] next = serializer.WriteRecord(value);
         byte[] name = KeyText.Bytes(key);
-        long origin = RecordOrigins.Of(writer.Store, name, value);
-        return origin == RecordOrigins.None ? lease => writer.Keys.PutAsync(name, next, lease, ct) : PutIfCurrentAsync;
+        RecordOrigin? origin = RecordOrigins.Of(writer.Store, name, value);
+        return origin is null ? lease => writer.Keys.PutAsync(name, next, lease, ct) : PutIfCurrentAsync;
 
         async Task<Revision> PutIfCurrentAsync(LeaseId lease)
         {
             CommitLoop loop = writer.Loop with { Key = name };
             Revision written = await loop.RunAsync(AddAsync, ct).ConfigureAwait(false);
-            RecordOrigins.Note(writer.Store, name, value, written);
+            RecordOrigins.Note(writer.Store, name, value, next, written);
             return written;
 
             async ValueTask AddAsync(LoomTransaction t) =>
-                t.Add(await ReplaceAsync(t.Reader, name, next, lease, origin, serializer).ConfigureAwait(false));
+                t.Add(await ReplaceAsync(t.Reader, name, next, lease, origin.Value, serializer).ConfigureAwait(false));
         }
     }
 

@@ -17,17 +17,38 @@ internal static class RecordIdCheck<TKey, TValue>
     private static readonly StateField? Id = FindId();
     private static readonly KeyPartFormat? Format = Id is null ? null : new(TypeOf(Id), isIndexed: false);
 
+    // The value for which EF Core would generate an id. It generates none for an enum or a time.
+    private static readonly object? Unset =
+        Id is not null && !TypeOf(Id).IsEnum && Format!.Form is KeyForms.Integer or KeyForms.Guid
+            ? TypeFacts.ZeroOf(Id.Field.FieldType)
+            : null;
+
     /// <param name="map">The name of the map.</param>
     /// <param name="id">The record's key, as it is stored.</param>
     /// <param name="value">The record.</param>
-    /// <exception cref="ArgumentException">The record's id is not its key.</exception>
-    public static void Require(string map, string id, TValue value)
+    /// <param name="isUpdate">Whether the write has read the stored record, whose id may then be 0.</param>
+    /// <exception cref="ArgumentException">The record's id is not its key, or is not set.</exception>
+    public static void Require(string map, string id, TValue value, bool isUpdate)
     {
+        if (Id is null)
+        {
+            return;
+        }
+
+        object? own = Id.Field.GetValue(value);
         ReadOnlySpan<char> lastPart = id.AsSpan(id.LastIndexOf(KeyFormat.Separator) + 1);
-        if (Id is not null && (Id.Field.GetValue(value) is not { } own || !lastPart.SequenceEqual(Format!.Write(own))))
+        if (own is null || !lastPart.SequenceEqual(Format!.Write(own)))
         {
             throw new ArgumentException(
                 $"{TypeFacts.NameOf(typeof(TValue))}.{Id.Name} differs from the key of the record {KeyText.Show($"{map}/r/{id}")}. A map generates no ids, so a later put under that property would make a second record. Nothing was applied. Set {Id.Name} to the key first, for example from NextIdAsync. If the key of this map means something else, create the map with new LoomMapOptions {{ KeyIsId = false }}.",
+                nameof(value)
+            );
+        }
+
+        if (!isUpdate && own.Equals(Unset))
+        {
+            throw new ArgumentException(
+                $"{TypeFacts.NameOf(typeof(TValue))}.{Id.Name} is not set. A map generates no ids, so each such record of the map '{map}' would replace the last. Nothing was applied. Set {Id.Name} first, for example from NextIdAsync. If 0 or an empty id is a real key here, create the map with new LoomMapOptions {{ KeyIsId = false }}.",
                 nameof(value)
             );
         }

@@ -1,42 +1,52 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Loom.Core.Runtime;
 using Loom.Core.Transactions;
 using Loom.Core.Values;
 
 namespace Loom.Core.Records;
 
+/// <summary>When an object was the value of its key.</summary>
+/// <param name="Revision">A revision at which it was.</param>
+/// <param name="Checksum">The checksum of the bytes that the key had then.</param>
+internal readonly record struct RecordOrigin(long Revision, uint Checksum);
+
 /// <summary>
 /// Remembers from which record each object was read, so that a put of that object cannot undo a later write (rule X12).
 /// </summary>
 /// <remarks>
-/// The <em>origin</em> of an object is a revision at which it was the value of its key. The object is <em>stale</em> if
-/// the key was written or deleted after that revision. A put under another key or into another store is a copy, and has
-/// no origin.
+/// An object is <em>stale</em> if its key was deleted after its origin, or has got other bytes. A write of the same bytes
+/// leaves nothing to undo, so concurrent requests can each renew the time to live of a session. An object has one origin. Its
+/// write under another key or into another store is a copy, and leaves that origin as it is.
 /// </remarks>
 internal static class RecordOrigins
 {
-    /// <summary>The origin of an object that was not read from the key.</summary>
-    public const long None = 0;
-
-    private static readonly WeakTable<(int Place, long Revision)> Origins = new();
+    private static readonly WeakTable<(long Revision, uint Checksum, int Place)> Origins = new();
 
     /// <summary>Notes that a value was deserialized from a stored record, and returns the value.</summary>
     public static T NoteRead<T>(ILoomStore store, KeyValue record, T value)
     {
         if (record.ModRevision.Number != OwnWrites.Uncommitted)
         {
-            Note(store, record.Key.Span, value, record.ModRevision);
+            Note(store, record.Key.Span, value, record.Value.Span, record.ModRevision);
         }
 
         return value;
     }
 
-    /// <summary>Notes that an object was the value of a key at a revision.</summary>
-    public static void Note<T>(ILoomStore store, ReadOnlySpan<byte> key, T value, Revision revision)
+    /// <summary>Notes that an object with these bytes was the value of a key at a revision.</summary>
+    public static void Note<T>(
+        ILoomStore store,
+        ReadOnlySpan<byte> key,
+        T value,
+        ReadOnlySpan<byte> bytes,
+        Revision revision
+    )
     {
         if (!typeof(T).IsValueType && Traits<T>.HasOwnIdentity(value))
         {
-            Origins.Set(value!, (PlaceOf(store, key), revision.Number));
+            Origins.Set(value!, (revision.Number, ChecksumOf(bytes), PlaceOf(store, key)));
         }
     }
 
@@ -45,14 +55,22 @@ internal static class RecordOrigins
     /// it would a tracked entity. But a put of a new object that cannot change can only be meant to overwrite.
     /// </summary>
     public static bool FollowsWrite<T>(ILoomStore store, ReadOnlySpan<byte> key, T value) =>
-        TrackedRecord<T>.CanChange(value) || Of(store, key, value) != None;
+        !typeof(T).IsValueType
+        && Traits<T>.HasOwnIdentity(value)
+        && (Origins.Find(value!) is { } known ? known.Place == PlaceOf(store, key) : TrackedRecord<T>.CanChange(value));
 
     /// <summary>Notes that an insert or an update has stored an object.</summary>
-    public static void NoteWrite<T>(ILoomStore store, ReadOnlySpan<byte> key, T value, Revision written)
+    public static void NoteWrite<T>(
+        ILoomStore store,
+        ReadOnlySpan<byte> key,
+        T value,
+        ReadOnlySpan<byte> bytes,
+        Revision written
+    )
     {
         if (FollowsWrite(store, key, value))
         {
-            Note(store, key, value, written);
+            Note(store, key, value, bytes, written);
         }
     }
 
@@ -63,7 +81,7 @@ internal static class RecordOrigins
         {
             foreach ((KeyRange key, TrackedValue value) in run.Objects.All())
             {
-                if (value.IsFromStore || (value.IsBoundToKey && hasWritten))
+                if (value.IsBoundToKey ? hasWritten : value.IsFromStore)
                 {
                     value.NoteOrigin(run.Store, key.Start.Span, revision);
                 }
@@ -71,39 +89,49 @@ internal static class RecordOrigins
         }
     }
 
-    /// <summary>Returns the origin of an object that is about to be put under a key, or <see cref="None"/>.</summary>
-    public static long Of<T>(ILoomStore store, ReadOnlySpan<byte> key, T value) =>
+    /// <summary>Returns the origin of an object that is about to be put under a key, or null if it was not read from there.</summary>
+    public static RecordOrigin? Of<T>(ILoomStore store, ReadOnlySpan<byte> key, T value) =>
         !typeof(T).IsValueType
         && Traits<T>.HasOwnIdentity(value)
-        && Origins.Find(value!) is (int place, long revision)
-        && place == PlaceOf(store, key)
-            ? revision
-            : None;
+        && Origins.Find(value!) is { } known
+        && known.Place == PlaceOf(store, key)
+            ? new(known.Revision, known.Checksum)
+            : null;
 
     /// <summary>Reads a key in a transaction, whose commit then protects it, and throws if it has changed since an origin.</summary>
     /// <exception cref="LoomException">Conflict.</exception>
-    public static async ValueTask RequireCurrentAsync(Reader reader, byte[] key, long origin)
+    public static async ValueTask RequireCurrentAsync(Reader reader, byte[] key, RecordOrigin origin)
     {
-        if (origin == None)
-        {
-            return;
-        }
-
         KeyValue? stored = await MapWrites.ReadOldAsync(reader.BeforeOwnWrites(), key).ConfigureAwait(false);
-        if (stored is null || stored.ModRevision.Number > origin)
+        if (
+            stored is null
+            || (stored.ModRevision.Number > origin.Revision && ChecksumOf(stored.Value.Span) != origin.Checksum)
+        )
         {
             throw TypedErrors.Stale(KeyText.Of(key), isDeleted: stored is null);
         }
     }
 
-    /// <summary>A hash costs no allocation. If two places collide, the put of a copy is rejected, and nothing is lost.</summary>
-    private static int PlaceOf(ILoomStore store, ReadOnlySpan<byte> key)
+    /// <summary>Each read computes this, so it uses the processor's CRC.</summary>
+    private static uint ChecksumOf(ReadOnlySpan<byte> bytes)
     {
-        HashCode hash = default;
-        hash.Add(RuntimeHelpers.GetHashCode(store.History));
-        hash.AddBytes(key);
-        return hash.ToHashCode();
+        uint checksum = (uint)bytes.Length;
+        foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(bytes))
+        {
+            checksum = BitOperations.Crc32C(checksum, word);
+        }
+
+        foreach (byte rest in bytes[(bytes.Length & ~(sizeof(ulong) - 1))..])
+        {
+            checksum = BitOperations.Crc32C(checksum, rest);
+        }
+
+        return checksum;
     }
+
+    /// <summary>A hash costs no allocation. If two places collide, the put of a copy is rejected, and nothing is lost.</summary>
+    private static int PlaceOf(ILoomStore store, ReadOnlySpan<byte> key) =>
+        (int)ChecksumOf(key) ^ RuntimeHelpers.GetHashCode(store.History);
 
     private static class Traits<T>
     {

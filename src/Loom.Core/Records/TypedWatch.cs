@@ -46,7 +46,7 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
                 change.Kind == WatchEventKind.Put
                     ? RecordOrigins.NoteRead(store, change.KeyValue, readValue(change.KeyValue))
                     : default;
-            return new(change.Kind, key, value, Previous(key, change), change.KeyValue.ModRevision);
+            return new(change.Kind, key, value, Previous(store, key, change), change.KeyValue.ModRevision);
         }
         catch (LoomException error) when (IsUnreadable(error))
         {
@@ -113,11 +113,13 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
         }
     }
 
-    private LoomRecord<TKey, TValue>? Previous(TKey key, WatchEvent change)
+    private LoomRecord<TKey, TValue>? Previous(ILoomStore store, TKey key, WatchEvent change)
     {
         try
         {
-            return change.Previous is { } old ? new(key, readValue(old), old.ModRevision) : null;
+            return change.Previous is { } old
+                ? new(key, RecordOrigins.NoteRead(store, old, readValue(old)), old.ModRevision)
+                : null;
         }
         catch (LoomException error) when (IsUnreadable(error))
         {

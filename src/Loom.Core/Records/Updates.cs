@@ -45,13 +45,16 @@ internal static class Updates
     )
     {
         T next = default!;
+        Operation? write = null;
         Revision written = await (writer.Loop with { Key = key }).RunAsync(AddAsync, ct).ConfigureAwait(false);
-        RecordOrigins.NoteWrite(writer.Store, key, next, written);
+
+        // The rare update that also writes the version key has a checksum that fits nothing, so its revision alone counts.
+        RecordOrigins.NoteWrite(writer.Store, key, next, write is PutOperation put ? put.Value.Span : default, written);
         return next;
 
         async ValueTask AddAsync(LoomTransaction t)
         {
-            (Operation write, next) = await update(t.Reader).ConfigureAwait(false);
+            (write, next) = await update(t.Reader).ConfigureAwait(false);
             t.Add(write);
         }
     }

@@ -119,14 +119,17 @@ internal sealed class StateField
             )
         );
 
-    /// <summary>Whether the field is public, or lies behind a public property that is automatic or has a setter.</summary>
+    /// <summary>Whether the field is public, or lies behind a public property that is automatic, has a setter, or shows a collection.</summary>
     private bool IsDataOfApi =>
         Field.IsPublic
         || (
             IsShownByProperty
             && Property.GetMethod is { IsPublic: true } getter
-            && (Property.CanWrite || getter.IsDefined(typeof(CompilerGeneratedAttribute)))
+            && (Property.CanWrite || IsFixedCollection || getter.IsDefined(typeof(CompilerGeneratedAttribute)))
         );
+
+    private bool IsFixedCollection =>
+        Field.IsInitOnly && Field.FieldType != typeof(string) && Field.FieldType.IsAssignableTo(typeof(IEnumerable));
 
     /// <summary>Returns the instance fields of a type and its base classes, those of derived classes first.</summary>
     public static StateField[] Of(Type type) =>

@@ -30,6 +30,26 @@ internal sealed class StalePutTests
                 t.Put(map, 1, account);
                 return account;
             }),
+        ["get or create"] = async (store, map) =>
+        {
+            await map.DeleteAsync(1);
+            return await store.CommitAsync(async t =>
+            {
+                Account account = await t.GetAsync(map, 1) ?? new() { Balance = 100 };
+                t.Put(map, 1, account);
+                return account;
+            });
+        },
+        ["get, and insert a copy elsewhere"] = async (store, map) =>
+        {
+            Account account = (await map.GetAsync(1))!;
+            LoomMap<Guid, Account> history = new(store, "history");
+            await history.InsertAsync(Guid.NewGuid(), account);
+            await history.UpdateAsync(Guid.NewGuid(), _ => account);
+            Guid third = Guid.NewGuid();
+            await store.CommitAsync(t => t.Insert(history, third, account));
+            return account;
+        },
         ["insert"] = async (_, map) =>
         {
             Account account = new() { Balance = 100 };
@@ -93,10 +113,27 @@ internal sealed class StalePutTests
         await map.PutAsync(1, new() { Balance = 100 });
         Account?[] copies = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => map.GetAsync(1).AsTask()));
 
+        Array.ForEach(copies, copy => copy!.Balance--);
         Task[] puts = [.. copies.Select(copy => map.PutAsync(1, copy!))];
         await Task.WhenAll(puts).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         Assert.That(puts.Count(put => put.IsCompletedSuccessfully), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task Concurrent_requests_can_each_put_an_unchanged_value_with_a_new_time_to_live()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.PutAsync("session", new Account { Balance = 1 }, TimeSpan.FromMinutes(20));
+        Account?[] copies = await Task.WhenAll(
+            Enumerable.Range(0, 8).Select(_ => store.GetAsync<Account>("session").AsTask())
+        );
+
+        Revision[] written = await Task.WhenAll(
+            copies.Select(copy => store.PutAsync("session", copy!, TimeSpan.FromMinutes(20)))
+        );
+
+        Assert.That(written, Is.Unique);
     }
 
     [Test]
@@ -146,8 +183,8 @@ internal sealed class StalePutTests
         await store.PutAsync("k", new Account());
         Account record = map.Get(1)!;
         Account value = store.Get<Account>("k")!;
-        await map.PutAsync(1, new());
-        await store.PutAsync("k", new Account());
+        await map.PutAsync(1, new() { Balance = 1 });
+        await store.PutAsync("k", new Account { Balance = 1 });
 
         await Assert.ThatAsync(() => map.PutAsync(1, record), IsStale);
         await Assert.ThatAsync(() => store.PutAsync("k", value), IsStale);
@@ -247,7 +284,7 @@ internal sealed class StalePutTests
         second.Balance -= 50;
         await Assert.ThatAsync(() => Puts[put](store, map, second), IsStale);
         Account unused = await Reads[read](store, map);
-        await map.PutAsync(1, new() { Balance = 70 });
+        await map.PutAsync(1, new() { Balance = 71 });
         await Assert.ThatAsync(() => Puts[put](store, map, unused), IsStale);
 
         await map.UpdateAsync(1, account =>
@@ -255,7 +292,7 @@ internal sealed class StalePutTests
             account!.Balance -= 50;
             return account;
         });
-        Assert.That((await map.GetAsync(1))!.Balance, Is.EqualTo(20));
+        Assert.That((await map.GetAsync(1))!.Balance, Is.EqualTo(21));
     }
 
     public sealed class Account

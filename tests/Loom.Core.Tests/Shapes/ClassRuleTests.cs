@@ -73,6 +73,7 @@ public sealed partial class ClassRuleTests
         Func<Task>[] writes =
         [
             () => map.InsertAsync(2, unset),
+            () => map.PutAsync(unset.Id, unset),
             () => map.PutAsync(1, unset),
             () => map.UpdateAsync(1, _ => unset),
             () => map.LoadAsync([unset], _ => 2),
@@ -94,7 +95,7 @@ public sealed partial class ClassRuleTests
             unset
         );
         await store.Map<string, Category>("by name").PutAsync("b", unset);
-        await store.Map<(string, int), Category>("tenants").PutAsync(("acme", 0), unset);
+        await store.Map<(string, int), Category>("tenants").PutAsync(("acme", 3), new(3, "c"));
     }
 
     [Test]
@@ -103,6 +104,7 @@ public sealed partial class ClassRuleTests
         ILoomStore store = SuiteStore.Open();
         await RequireEachRejectsAsync(store, new User { Hash = "x" }, "add [NotMapped]");
         await RequireEachRejectsAsync(store, new User { Salt = "x" }, "User.Salt");
+        await RequireEachRejectsAsync(store, new User().WithToken("x"), "User.Tokens");
         await Assert.ThatAsync(
             () =>
                 new LoomMap<int, User>(store, "context", LoomSerializer.Json(RuleJson.Default.User)).PutAsync(
@@ -216,7 +218,11 @@ public sealed partial class ClassRuleTests
 
     public sealed class User
     {
+        private readonly List<string> tokens = [];
         private string? salt;
+
+        [JsonIgnore]
+        public IReadOnlyList<string> Tokens => tokens;
 
         [JsonIgnore]
         public string? Hash { get; set; }
@@ -230,6 +236,12 @@ public sealed partial class ClassRuleTests
 
         [JsonIgnore, NotMapped]
         public string? Session { get; set; }
+
+        public User WithToken(string token)
+        {
+            tokens.Add(token);
+            return this;
+        }
     }
 
     private sealed class Counter

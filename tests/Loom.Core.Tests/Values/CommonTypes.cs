@@ -211,7 +211,7 @@ internal static partial class CommonTypes
 
         public int Area => area ??= Side * Side;
 
-        [JsonIgnore]
+        [JsonIgnore, System.ComponentModel.DataAnnotations.Schema.NotMapped]
         public IReadOnlyList<object> Events => events;
 
         public Cached Touch()

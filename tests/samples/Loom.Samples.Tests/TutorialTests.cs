@@ -110,7 +110,7 @@ public sealed partial class TutorialTests
             .Configuration;
         return $"""
             echo '{filter}' >needed.slnf
-            dotnet pack needed.slnf --no-build -c {built} -o feed -m:1 -v q -p:EnablePackageValidation=false -p:GenerateDocumentationFile=false
+            dotnet pack needed.slnf --no-build -c {built} -o feed -m:1 -v q -p:EnablePackageValidation=false
             """;
     }
 

@@ -302,7 +302,7 @@ public sealed partial class LoomTransaction
         ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
         byte[] name = KeyText.Bytes(key);
         byte[] next = serializer.WriteRecord(value);
-        long origin = RecordOrigins.Of(Reads.Store, name, value);
+        RecordOrigin? origin = RecordOrigins.Of(Reads.Store, name, value);
         lock (Reads.Gate)
         {
             if (!MayBeStale(origin, BasisOf(name)))
@@ -312,13 +312,13 @@ public sealed partial class LoomTransaction
             else
             {
                 Plan(reader =>
-                    PlainRecords.ReplaceAsync(reader, name, next, lease ?? LeaseId.None, origin, serializer)
+                    PlainRecords.ReplaceAsync(reader, name, next, lease ?? LeaseId.None, origin.Value, serializer)
                 );
             }
 
             NotePut(
                 KeyRange.Single(name),
-                new TrackedRecord<T>(value, serializer) { Bytes = next, IsBoundToKey = origin != RecordOrigins.None }
+                new TrackedRecord<T>(value, serializer) { Bytes = next, IsBoundToKey = IsBound(name, value, origin) }
             );
         }
     }
@@ -327,7 +327,7 @@ public sealed partial class LoomTransaction
     {
         string id = map.IdOf(key);
         byte[] name = map.KeyOf(id);
-        long origin = RecordOrigins.Of(Reads.Store, name, value);
+        RecordOrigin? origin = RecordOrigins.Of(Reads.Store, name, value);
         NewRecord next = map.Prepare(id, value, BasisOf(name));
         if (MayBeStale(origin, next.Basis))
         {
@@ -346,15 +346,20 @@ public sealed partial class LoomTransaction
                 new TrackedRecord<TValue>(value, map.Serializer)
                 {
                     Bytes = next.Bytes,
-                    IsBoundToKey = origin != RecordOrigins.None,
+                    IsBoundToKey = IsBound(name, value, origin),
                 }
             );
         }
     }
 
+    /// <summary>Returns whether a put gives its object an origin. The put of a key that the function has read is an insert or an update.</summary>
+    private bool IsBound<T>(byte[] key, T value, RecordOrigin? origin) =>
+        origin is not null
+        || (Reads.RevisionOf(KeyRange.Single(key)) >= 0 && RecordOrigins.FollowsWrite(Reads.Store, key, value));
+
     /// <summary>Returns whether the put of an object needs a read of its key, because no read of this run shows that it is current.</summary>
-    private static bool MayBeStale(long origin, long basis) =>
-        origin != RecordOrigins.None && (basis == 0 || basis > origin);
+    private static bool MayBeStale([NotNullWhen(true)] RecordOrigin? origin, long basis) =>
+        origin is { Revision: long revision } && (basis == 0 || basis > revision);
 
     /// <summary>Adds the usual update, whose old record the run still has, without the cost of a second read.</summary>
     private bool TryUpdateAtOnce<TKey, TValue>(
@@ -367,7 +372,7 @@ public sealed partial class LoomTransaction
     {
         if (
             map.HasUnlistedRecords
-            || next is { Basis: 0 } or { Origin: not RecordOrigins.None }
+            || next is { Basis: 0 } or { Origin: not null }
             || map.Shape.SeenIn(Reads.Store) is not { } seen
             || Reads.RecallUnwritten(KeyRange.Single(key)) is not { } old
         )
@@ -399,7 +404,7 @@ public sealed partial class LoomTransaction
     internal void Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, LeaseId? lease)
     {
         // The write needs no read if it is no update, and the run has already read a version key that allows that.
-        if (map.Version == 1 && next is null or { Basis: 0, Origin: RecordOrigins.None } && IsKnownToBeBlind(map))
+        if (map.Version == 1 && next is null or { Basis: 0, Origin: null } && IsKnownToBeBlind(map))
         {
             NoteWrite(map.Indexes);
             Add(map.WriteOf(id, next, lease));

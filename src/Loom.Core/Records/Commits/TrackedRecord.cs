@@ -42,7 +42,7 @@ internal sealed class TrackedRecord<T>(T value, ILoomSerializer<T> serializer) :
         other is TrackedRecord<T> typed && typed.Serializer.GetType() == serializer.GetType();
 
     public override void NoteOrigin(ILoomStore store, ReadOnlySpan<byte> key, Revision revision) =>
-        RecordOrigins.Note(store, key, value, revision);
+        RecordOrigins.Note(store, key, value, Bytes.Span, revision);
 
     public override string? FindChange() =>
         CanChange(value) && ObjectChanges.Find(FormatOf(serializer), value!, Bytes, CreateCopy) is { } path

@@ -66,7 +66,7 @@ internal static class QueryErrors
 
     public static ArgumentException LocalTime() =>
         new(
-            "A local DateTime, such as DateTime.Now or DateTime.Today, cannot be a bound of a query, because it depends on the time zone of the process. Nothing was read. Use DateTime.UtcNow, or call ToUniversalTime() on it."
+            "A local DateTime, such as DateTime.Now or DateTime.Today, cannot be a bound of a query, because it depends on the time zone of the process. Nothing was read. Use DateTime.UtcNow, or call ToUniversalTime() on it. For a local day, compare the time itself with its start and its end in UTC, and not its Date."
         );
 
     public static ArgumentException NullVariable(string name) =>
