@@ -22,7 +22,7 @@ public sealed class LoomMapOptions
 
     /// <summary>
     /// Whether the key is the record's own id, if its class has one of that type: a property with <c>[Key]</c>, or named <c>Id</c>
-    /// or like <c>OrderId</c> in <c>Order</c>. The default is true, so a write fails if the two differ, or if a new record has the id 0. Set it to false if the key
+    /// or like <c>OrderId</c> in <c>Order</c>. The default is true, so a write fails if the two differ, and so does the put of a new object with the id 0. Set it to false if the key
     /// means something else, as in a map from each customer's id to that customer's last order.
     /// </summary>
     public bool KeyIsId { get; set; } = true;

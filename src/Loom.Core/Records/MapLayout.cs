@@ -145,10 +145,19 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
         byte[] bytes = format.Serializer.WriteRecord(value);
         if (keyIsId)
         {
-            RecordIdCheck<TKey, TValue>.Require(Name, id, value, isUpdate: basis != 0);
+            RecordIdCheck<TKey, TValue>.Require(Name, id, value);
         }
 
         return new(bytes, IndexedValuesOf(id, bytes), basis);
+    }
+
+    /// <inheritdoc cref="RecordIdCheck{TKey, TValue}.RequireSet"/>
+    public void RequireIdForBlindPut(TValue value)
+    {
+        if (keyIsId)
+        {
+            RecordIdCheck<TKey, TValue>.RequireSet(Name, value);
+        }
     }
 
     /// <summary>Builds the operation that puts or deletes a record.</summary>

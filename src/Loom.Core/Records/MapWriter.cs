@@ -127,6 +127,11 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     private NewRecord PreparePut(string id, TValue value)
     {
         NewRecord next = map.Prepare(id, value) with { Origin = OriginOf(id, value) };
+        if (next.Origin is null)
+        {
+            map.RequireIdForBlindPut(value);
+        }
+
         writer.ThrowIfInTransaction();
         return next;
     }

@@ -26,9 +26,8 @@ internal static class RecordIdCheck<TKey, TValue>
     /// <param name="map">The name of the map.</param>
     /// <param name="id">The record's key, as it is stored.</param>
     /// <param name="value">The record.</param>
-    /// <param name="isUpdate">Whether the write has read the stored record, whose id may then be 0.</param>
-    /// <exception cref="ArgumentException">The record's id is not its key, or is not set.</exception>
-    public static void Require(string map, string id, TValue value, bool isUpdate)
+    /// <exception cref="ArgumentException">The record's id is not its key.</exception>
+    public static void Require(string map, string id, TValue value)
     {
         if (Id is null)
         {
@@ -44,11 +43,19 @@ internal static class RecordIdCheck<TKey, TValue>
                 nameof(value)
             );
         }
+    }
 
-        if (!isUpdate && own.Equals(Unset))
+    /// <summary>
+    /// Rejects a put that reads nothing, if its record has an id for which EF Core would generate one. An insert and a load need
+    /// no such check, because they fail at the second record with that key.
+    /// </summary>
+    /// <exception cref="ArgumentException">The id is 0, or an empty GUID.</exception>
+    public static void RequireSet(string map, TValue value)
+    {
+        if (Unset is not null && Unset.Equals(Id!.Field.GetValue(value)))
         {
             throw new ArgumentException(
-                $"{TypeFacts.NameOf(typeof(TValue))}.{Id.Name} is not set. A map generates no ids, so each such record of the map '{map}' would replace the last. Nothing was applied. Set {Id.Name} first, for example from NextIdAsync. If 0 or an empty id is a real key here, create the map with new LoomMapOptions {{ KeyIsId = false }}.",
+                $"{TypeFacts.NameOf(typeof(TValue))}.{Id.Name} is not set. A map generates no ids, so each such put into the map '{map}' would replace the last. Nothing was applied. Set {Id.Name} first, for example from NextIdAsync. If 0 or an empty id is a real key here, call InsertAsync or UpdateAsync, or create the map with new LoomMapOptions {{ KeyIsId = false }}.",
                 nameof(value)
             );
         }

@@ -329,6 +329,11 @@ public sealed partial class LoomTransaction
         byte[] name = map.KeyOf(id);
         RecordOrigin? origin = RecordOrigins.Of(Reads.Store, name, value);
         NewRecord next = map.Prepare(id, value, BasisOf(name));
+        if (origin is null && next.Basis == 0)
+        {
+            map.RequireIdForBlindPut(value);
+        }
+
         if (MayBeStale(origin, next.Basis))
         {
             next = next with { Origin = origin };
