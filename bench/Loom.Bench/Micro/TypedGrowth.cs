@@ -124,7 +124,7 @@ internal sealed class TypedGrowth(LoomStore store)
 
         Task InAsync(Items items) => RepeatAsync(5, id => store.CommitAsync(async t =>
                 {
-                    t.Put(items, id, new Item(id, "open", ++lastId));
+                    t.Put(items, id + 1, new Item(id + 1, "open", ++lastId));
                     t.Put("open", await items.CountAsync(item => item.Status == "open"));
                 }));
     }
