@@ -191,12 +191,19 @@ internal sealed class BurstTests
         await client.PutAsync(name + "/session", "open");
 
         int before = server.Calls;
+        long start = TimeProvider.System.GetTimestamp();
         for (int i = 0; i < 200; i++)
         {
             await client.PutAsync($"{name}/ttl/{i}", i, TimeSpan.FromHours(1));
         }
 
-        Assert.That(server.Calls - before, Is.EqualTo(201));
+        // A lease is shared for about a second, so a slow machine needs more of them.
+        int calls = server.Calls - before;
+        double seconds = TimeProvider.System.GetElapsedTime(start).TotalSeconds;
+        RangeResult stored = await client.RangeAsync(new RangeQuery(KeyRange.Prefix(name + "/ttl/")));
+        int leases = stored.KeyValues.Select(pair => pair.Lease).Distinct().Count();
+        Assert.That(calls, Is.EqualTo(200 + leases));
+        Assert.That(leases, Is.LessThanOrEqualTo(2 + seconds));
     }
 
     [Test]

@@ -37,7 +37,7 @@ internal sealed record PropertyDefault(JsonElement? Json, bool IsRequired)
 
     private static readonly PropertyDefault None = new(null, IsRequired: true);
 
-    /// <summary>The result for a default that the application's converter cannot write.</summary>
+    /// <summary>The result for a default that only a constructor with parameters knows, or that a converter cannot write.</summary>
     private static readonly PropertyDefault NotKnown = new(null, IsRequired: false);
 
     public DefaultSource Source { get; private init; }
@@ -173,26 +173,29 @@ internal sealed record PropertyDefault(JsonElement? Json, bool IsRequired)
         return isEmpty ? first : first with { Source = DefaultSource.Constructor };
     }
 
-    /// <summary>No attribute can hold an object or a collection, so those are null or empty without a declaration.</summary>
+    /// <summary>
+    /// No attribute can hold an object or a collection. If a read runs the constructor, that decides their value, and a query reads
+    /// each record that lacks them. Otherwise they are null or empty.
+    /// </summary>
     private static PropertyDefault Unseen(JsonPropertyInfo member, object? value, bool runsConstructor)
     {
         JsonTypeInfoKind kind = StateMembers.ContractOf(member).Kind;
-        if (
-            kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary
-            && (value is not null || !member.IsGetNullable)
-        )
+        bool isCollection = kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary;
+        if (!isCollection && (member.PropertyType.IsValueType || member.PropertyType == typeof(string)))
         {
-            return new(JsonElement.Parse(kind == JsonTypeInfoKind.Enumerable ? "[]" : "{}"), IsRequired: false)
-            {
-                MustBeFilled = runsConstructor || value is null,
-            };
+            return Certain(member, value) with { Source = DefaultSource.Assumed, MustBeFilled = runsConstructor };
         }
 
-        bool canBeDeclared = member.PropertyType.IsValueType || member.PropertyType == typeof(string);
-        return Certain(member, value) with
+        if (runsConstructor)
         {
-            Source = canBeDeclared ? DefaultSource.Assumed : DefaultSource.Certain,
-            MustBeFilled = runsConstructor,
-        };
+            return NotKnown;
+        }
+
+        return isCollection && value is null && !member.IsGetNullable
+            ? new(JsonElement.Parse(kind == JsonTypeInfoKind.Enumerable ? "[]" : "{}"), IsRequired: false)
+            {
+                MustBeFilled = true,
+            }
+            : Certain(member, value);
     }
 }

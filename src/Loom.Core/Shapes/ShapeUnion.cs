@@ -153,6 +153,9 @@ internal sealed class ShapeUnion
     {
         // Records depend on a default if they are older than the member, or if their writer leaves it out.
         bool usesDefault = own is not null && (own.MayBeMissing || (isShared && stored is null));
+
+        // A class takes the stored default once records depend on it (KeptDefault). A table of EF Core has its own rules for that.
+        bool keepsDefault = stored is { MayBeMissing: true } && own is { Property: not null };
         MemberShape union = (stored ?? new(own!.Name) { Generation = generation }) with
         {
             IsRequired = stored?.IsRequired == true || own?.IsRequired == true,
@@ -160,9 +163,7 @@ internal sealed class ShapeUnion
 
             // While no record lacks the member, a class may change its default, and the last writer's counts.
             Default =
-                stored is { MayBeMissing: false } && DefaultValues.Differ(stored, own)
-                    ? own!.Default
-                    : stored?.Default ?? own?.Default,
+                !keepsDefault && DefaultValues.Differ(stored, own) ? own!.Default : stored?.Default ?? own?.Default,
         };
         HasNews |= union != stored;
         return union with

@@ -240,6 +240,7 @@ internal sealed class MapTablesTests : WithMaps
     {
         public Dictionary<string, decimal> Rates { get; init; } = [];
 
+        [LoomEmbedded]
         public AllTypes? Next { get; init; }
     }
 

@@ -8,7 +8,7 @@ internal static class Stock
         public class Shelf
         {
             public int Count { get; set; }
-            public Shelf? Draft { get; set; }
+            [Loom.LoomEmbedded] public Shelf? Draft { get; set; }
             public List<string> Notes { get; set; } = [];
             public void Sell() => Count--;
             public Shelf Copy() => (Shelf)MemberwiseClone();
