@@ -146,6 +146,11 @@ internal sealed class GroupTests : HotKeyFixture
     public async Task A_function_that_needs_more_than_values_sees_only_what_is_committed(string read)
     {
         People people = await People.FillAsync(Store);
+
+        // A store's first cursor writes the secret that encrypts it, which would take a revision between the others.
+        long filled = Store.Status.Revision.Number;
+        await people.WithAge(1).ToPageAsync(1);
+        Assert.That(Store.Status.Revision.Number, Is.EqualTo(filled + 1));
         Hold();
         Task[] earlier = [Older(), Older()];
         Task<Revision?> reader = Store.CommitAsync(async t =>
