@@ -105,8 +105,8 @@ Dictionary<string, Func<Task<int>>> kinds = new()
             }
         }),
 #if HAS_LINQ
-    ["record of a list, 90 B"] = async () => (await map.ToListAsync()).Count,
-    ["record of a list, 500 B"] = async () => (await accounts.Take(KeyCount).ToListAsync()).Count,
+    ["listed record of 90 B"] = async () => (await map.ToListAsync()).Count,
+    ["listed record of 500 B"] = async () => (await accounts.Take(KeyCount).ToListAsync()).Count,
 #endif
     ["50 records by an index"] = async () =>
     {
