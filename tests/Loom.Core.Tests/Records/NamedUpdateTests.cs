@@ -196,6 +196,7 @@ internal sealed class NamedUpdateTests
         IEnumerable<bool> namesAreOptional =
             from method in numbers.GetType().GetMethods()
             where method.Name == nameof(numbers.UpdateInStepsAsync)
+            where method.GetCustomAttributes(inherit: false).OfType<ObsoleteAttribute>().All(one => !one.IsError)
             select method.GetParameters()[1].IsOptional;
 
         Assert.That(namesAreOptional, Is.Not.Empty.And.All.False);

@@ -10,6 +10,9 @@ internal static class UpdateErrors
     public const string AsyncFunction =
         "The function of an update cannot be async. Fetch what it needs before the call, for example into a dictionary.";
 
+    public const string NoName =
+        "An update in steps can be interrupted, so it needs a name. Each name runs only once for a map, and a later call with it changes nothing. For a migration, pass name: \"fill-price\". For an action that users repeat, put the id of the request into the name. If the function is safe to apply twice to a record, pass LoomUpdate.Idempotent.";
+
     public static ArgumentException BadName(string name) =>
         new(
             $"'{name}' cannot be the name of an update. Use 1 to 100 characters, no slash, and no dot at the start, as in 'fill-price'.",

@@ -115,4 +115,37 @@ public partial class LoomQuery<TKey, TValue>
         IProgress<long>? progress = null,
         CancellationToken cancellationToken = default
     ) => throw new NotSupportedException(UpdateErrors.AsyncFunction);
+
+    /// <summary>Gives a call without a name a compile error that explains the choice.</summary>
+    /// <exception cref="NotSupportedException">Always.</exception>
+    [Obsolete(UpdateErrors.NoName, error: true)]
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-1)]
+    public Task<long> UpdateInStepsAsync(
+        Func<TValue, TValue> update,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default
+    ) => throw new NotSupportedException(UpdateErrors.NoName);
+
+    /// <summary>Gives a call without a name a compile error that explains the choice.</summary>
+    /// <exception cref="NotSupportedException">Always.</exception>
+    [Obsolete(UpdateErrors.NoName, error: true)]
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-2)]
+    public Task<long> UpdateInStepsAsync(
+        Func<TKey, TValue, TValue> update,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default
+    ) => throw new NotSupportedException(UpdateErrors.NoName);
+
+    /// <summary>Gives a call without a name a compile error that explains the choice.</summary>
+    /// <exception cref="NotSupportedException">Always.</exception>
+    [Obsolete(UpdateErrors.NoName, error: true)]
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    [OverloadResolutionPriority(-2)]
+    public Task<long> UpdateInStepsAsync(
+        Action<TValue> update,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default
+    ) => throw new NotSupportedException(UpdateErrors.NoName);
 }

@@ -41,7 +41,8 @@ internal sealed class Source
                 "System.ComponentModel.Annotations",
                 "System.Memory",
                 "System.Linq.Expressions",
-                "System.Text.Json"
+                "System.Text.Json",
+                "System.Threading.Tasks.Parallel"
             )
         )
         .AddDocument("Usings.cs", Usings)
@@ -78,6 +79,12 @@ internal sealed class Source
         Assert.That(byIsOurs[false], Is.Empty, string.Join("\n", compilation.SyntaxTrees.Skip(1)));
         return [.. byIsOurs[true].OrderBy(one => one.Location.SourceSpan.Start)];
     }
+
+    /// <summary>Returns the messages of the compiler's own errors.</summary>
+    public async Task<IEnumerable<string>> CompilerErrorsAsync() =>
+        from one in (await project.GetCompilationAsync())!.GetDiagnostics()
+        where one.Severity == DiagnosticSeverity.Error
+        select $"{one}";
 
     /// <summary>Returns the result of each fix that is offered for the application's only error, which must have this id.</summary>
     public async Task<List<Source>> OffersAsync(string id)
