@@ -35,11 +35,17 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
         ProjectSource source = new(member.SemanticModel!, context.CancellationToken);
         TransactionCode code = new(source);
         StaleCopies copies = new(source);
+        OutsideObjects outside = new(source);
         foreach (IOperation part in member.DescendantsAndSelf())
         {
             IEnumerable<Diagnostic?> findings = part switch
             {
-                IInvocationOperation call => AssignmentResults.Check(call, source).Append(copies.Check(call)),
+                IInvocationOperation call =>
+                [
+                    .. AssignmentResults.Check(call, source),
+                    .. outside.CheckUpdate(call),
+                    copies.Check(call),
+                ],
                 _ when part == member || part.IsFunction() => CheckFunction(part, source, code),
                 _ => [],
             };

@@ -26,6 +26,10 @@ internal static class OperationTree
     public static IEnumerable<IOperation> PartsOfBody(this IOperation function) =>
         function.ChildOperations.SelectMany(PartsInFunction);
 
+    /// <summary>Returns the expressions that a function returns.</summary>
+    public static IEnumerable<IOperation> Results(this IOperation function) =>
+        function.PartsOfBody().Select(part => (part as IReturnOperation)?.ReturnedValue).OfType<IOperation>();
+
     public static IOperation Root(this IOperation operation) => operation.Ancestors().LastOrDefault() ?? operation;
 
     /// <summary>Returns the innermost lambda, local function or member that contains an operation.</summary>

@@ -17,7 +17,7 @@ internal static class TransactionFixes
 
     public static IEnumerable<Fix> OfEarlyReturn(FixSite site)
     {
-        if (site.Operation is not IReturnOperation { Syntax: ReturnStatementSyntax statement } exit)
+        if (site.Operation is not { Syntax: StatementSyntax statement } exit)
         {
             yield break;
         }
@@ -31,13 +31,13 @@ internal static class TransactionFixes
                 "throw new System.InvalidOperationException(\"The transaction cannot make all its writes.\");"
             );
         }
-        else if (exit.ReturnedValue is { Type: { } type } result && MayUseTransaction(result))
+        else if (exit is IReturnOperation { ReturnedValue: { Type: { } type } result } && MayUseTransaction(result))
         {
             // No read may follow the rollback.
             string name = site.NewVariable("result");
             yield return Replace(
                 Title,
-                $"{site.TextOf(type)} {name} = {statement.Expression};\n{rollback}\nreturn {name};"
+                $"{site.TextOf(type)} {name} = {((ReturnStatementSyntax)statement).Expression};\n{rollback}\nreturn {name};"
             );
         }
         else

@@ -9,6 +9,7 @@ namespace Loom.Analyzers.Transactions;
 /// <summary>
 /// Finds an update such as <c>topic => topic.Draft = new Topic()</c>. It looks like a change of one property. But if the
 /// assigned value has the record's type, C# makes it the function's result, and the update stores it as the whole record.
+/// Likewise, <c>count => count++</c> stores the old count.
 /// </summary>
 internal static class AssignmentResults
 {
@@ -27,13 +28,20 @@ internal static class AssignmentResults
 
         IParameterSymbol record = method.Parameters[method.Parameters.Length - 1];
         bool isInFile = function.Syntax.SyntaxTree == call.Syntax.SyntaxTree;
-        return function
-            .PartsOfBody()
-            .OfType<IReturnOperation>()
-            .Select(exit => exit.ReturnedValue)
-            .Where(result => result is not null && AssignsMemberOf(record, result))
-            .Select(result => TransactionRules.AssignmentAsResult.At(isInFile ? result! : update, record.Name));
+        return from result in function.Results()
+            let mistake = MistakeOf(record, result)
+            where mistake is not null
+            select TransactionRules.AssignmentAsResult.At(isInFile ? result : update, record.Name, mistake);
     }
+
+    private static string? MistakeOf(IParameterSymbol record, IOperation result) =>
+        result.Unwrapped() switch
+        {
+            IIncrementOrDecrementOperation { IsPostfix: true } step when AreSame(SymbolOf(step.Target), record) =>
+                "the old value here, so nothing would change",
+            _ when AssignsMemberOf(record, result) => "the assigned value here, which would replace the whole record",
+            _ => null,
+        };
 
     private static bool AssignsMemberOf(IParameterSymbol record, IOperation? result) =>
         result?.Unwrapped() switch

@@ -22,12 +22,24 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
         [
             .. parts.OfType<IReturnOperation>().Where(one => one is { IsImplicit: false, Kind: OperationKind.Return }),
         ];
-        if (exits.Length == 0)
+        IBranchOperation[] breaks = [.. parts.OfType<IBranchOperation>().Where(ReportingBreaks.IsReturnInDisguise)];
+        if (exits.Length + breaks.Length == 0)
         {
-            yield break;
+            return [];
         }
 
+        // The fix of a return also covers a break that leads to it.
         IInvocationOperation[] writes = [.. parts.OfType<IInvocationOperation>().Where(code.Writes)];
+        Diagnostic[] findings = [.. CheckReturns(function, exits, writes)];
+        return findings.Length > 0 ? findings : CheckBreaks(function, breaks, writes);
+    }
+
+    private IEnumerable<Diagnostic> CheckReturns(
+        IOperation function,
+        IReturnOperation[] exits,
+        IInvocationOperation[] writes
+    )
+    {
         Dictionary<IInvocationOperation, HashSet<IOperation>> after = writes.ToDictionary(one => one, LaterCode.After);
         foreach (IReturnOperation exit in exits)
         {
@@ -37,18 +49,40 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
                     SkippedBy(exit, writes).FirstOrDefault(after[first].Contains) is { } second
                     && (!ReportsFailureOf(first, exit) || after[first].Contains(first))
                     && !IsDecided(exit)
+                    && !IsOnlyWayToCommit(exit, exits.Where(after[first].Contains))
                     && !IsAbortedByCallers(function)
                 )
                 {
-                    string advice = CannotRollBack(TransactionFunctionOf(exit))
-                        ? "throw an exception, or return before the first write"
-                        : "call t.Rollback() before it";
-                    yield return TransactionRules.EarlyReturn.At(exit, LineOf(first), LineOf(second), advice);
+                    yield return Report(exit, first, second);
                     break;
                 }
             }
         }
     }
+
+    private IEnumerable<Diagnostic> CheckBreaks(
+        IOperation function,
+        IBranchOperation[] breaks,
+        IInvocationOperation[] writes
+    ) =>
+        from exit in breaks
+        where !writes.Any(exit.Parent!.Contains) && !IsDecided(exit) && !IsAbortedByCallers(function)
+        let write = writes.FirstOrDefault(one =>
+            exit.GetCorrespondingOperation()!.Contains(one) && LaterCode.After(one).Contains(exit)
+        )
+        where write is not null && !ReportingBreaks.TestsOf(exit).Any(Decides)
+        select Report(exit, write, write);
+
+    private static Diagnostic Report(IOperation exit, IOperation committed, IOperation skipped) =>
+        TransactionRules.EarlyReturn.At(
+            exit,
+            exit is IReturnOperation ? "return" : "break",
+            LineOf(committed),
+            LineOf(skipped),
+            CannotRollBack(TransactionFunctionOf(exit))
+                ? "throw an exception, or return before the first write"
+                : "call t.Rollback() before it"
+        );
 
     /// <summary>Returns the writes that another path makes in place of this return.</summary>
     private static IEnumerable<IInvocationOperation> SkippedBy(IReturnOperation exit, IInvocationOperation[] writes)
@@ -108,7 +142,7 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
     /// Recognizes <c>if (!await TryDebitAsync(t)) return false;</c>. The helper has then not written, or has an error of
     /// its own.
     /// </summary>
-    private static bool ReportsFailureOf(IInvocationOperation helper, IReturnOperation exit)
+    private static bool ReportsFailureOf(IInvocationOperation helper, IOperation exit)
     {
         if (IsWrite(helper))
         {
@@ -132,8 +166,26 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
             write.Target.DescendantsAndSelf().Select(SymbolOf);
     }
 
-    /// <summary>Returns whether each path to a return passes <c>Rollback</c> or <c>KeepWrites</c>.</summary>
-    private bool IsDecided(IReturnOperation exit)
+    /// <summary>
+    /// Recognizes the return that ends a loop once it has done enough, in a function whose other ends all roll back or throw.
+    /// </summary>
+    private static bool IsOnlyWayToCommit(IReturnOperation exit, IEnumerable<IReturnOperation> exits) =>
+        exit.Loops().Any()
+        && (exit.ReturnedValue is not null || exit.StatementsAfter().Any(one => one is IThrowOperation))
+        && exits.All(one => one == exit || CallsBefore(one).Any(call => IsTransactionCall(call, "Rollback")));
+
+    /// <summary>
+    /// Returns whether each path to an exit passes <c>Rollback</c> or <c>KeepWrites</c>. A helper that writes rolls back only
+    /// after its own failure, so it counts only for the exit that tests it.
+    /// </summary>
+    private bool IsDecided(IOperation exit) =>
+        CallsBefore(exit).Any(call => code.Decides(call) && (!code.Writes(call) || ReportsFailureOf(call, exit)));
+
+    private bool Decides(IOperation statement) =>
+        Aborts(statement) || statement.PartsInFunction().OfType<IInvocationOperation>().Any(code.Decides);
+
+    /// <summary>Returns the calls that each path to an exit passes.</summary>
+    private static IEnumerable<IInvocationOperation> CallsBefore(IOperation exit)
     {
         IEnumerable<IOperation> passed = exit.AncestorsInFunction()
             .Prepend(exit)
@@ -147,13 +199,7 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
                     _ => [],
                 }
             );
-
-        // A helper that writes rolls back only after its own failure, so it counts only for the return that tests it.
-        return passed
-            .Append(exit)
-            .SelectMany(one => one.PartsInFunction())
-            .OfType<IInvocationOperation>()
-            .Any(call => code.Decides(call) && (!code.Writes(call) || ReportsFailureOf(call, exit)));
+        return passed.Append(exit).SelectMany(one => one.PartsInFunction()).OfType<IInvocationOperation>();
     }
 
     /// <summary>Returns whether each caller of a helper tests its result, and then throws or rolls back.</summary>

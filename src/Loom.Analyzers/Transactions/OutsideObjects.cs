@@ -16,12 +16,20 @@ internal sealed class OutsideObjects(ProjectSource source)
     private readonly ValueOrigins origins = new(source);
 
     /// <param name="function">A lambda or a local function that Loom runs as a transaction.</param>
-    public IEnumerable<Diagnostic> Check(IOperation function)
+    public IEnumerable<Diagnostic> Check(IOperation function) =>
+        Check(function, function.Descendants().OfType<IInvocationOperation>().SelectMany(WritesOf));
+
+    /// <param name="call">Any call. The function of an update also runs again after a conflict.</param>
+    public IEnumerable<Diagnostic> CheckUpdate(IInvocationOperation call) =>
+        FunctionOfUpdate(call) is { } function && TransactionFunctionOf(call) is null
+            ? Check(function, WritesOf(call))
+            : [];
+
+    private IEnumerable<Diagnostic> Check(IOperation function, IEnumerable<(Expression Put, Expression Value)> writes)
     {
         HashSet<ISymbol> reported = new(SymbolEqualityComparer.Default);
-        foreach (Expression put in PutsIn(function))
+        foreach ((Expression put, Expression value) in writes)
         {
-            Expression value = StaleCopies.ValueOf(put);
             if (OutsideUseOf(value, function) is not { } use || SymbolOf(use) is not { } variable)
             {
                 continue;
@@ -45,13 +53,20 @@ internal sealed class OutsideObjects(ProjectSource source)
         SameObjects(value, function)
             .FirstOrDefault(use => !IsDeclaredIn(SymbolOf(use)!, function) && !IsReplacedBefore(use, function));
 
-    private IEnumerable<Expression> PutsIn(IOperation function) =>
-        function
-            .Descendants()
-            .OfType<IInvocationOperation>()
-            .SelectMany(call =>
-                IsTransactionCall(call, "Insert") ? [new Expression(call)] : new StaleCopies(source).PutsOf(new(call))
-            );
+    private IEnumerable<(Expression Put, Expression Value)> WritesOf(IInvocationOperation call)
+    {
+        Expression own = new(call);
+        if (FunctionOfUpdate(call) is { } update)
+        {
+            return update.Results().Select(result => (own, new Expression(result)));
+        }
+
+        IEnumerable<Expression> puts = IsTransactionCall(call, "Insert") ? [own] : new StaleCopies(source).PutsOf(own);
+        return puts.Select(put => (put, StaleCopies.ValueOf(put)));
+    }
+
+    private static IOperation? FunctionOfUpdate(IInvocationOperation call) =>
+        IsReadOfKey(call) ? call.Argument("update") as IAnonymousFunctionOperation : null;
 
     private IEnumerable<ISymbol?> NamesOf(Expression value, IOperation function) =>
         SameObjects(value, function).Where(use => !IsOwnCopy(use, function)).Select(SymbolOf);

@@ -9,8 +9,8 @@ using static Loom.Analyzers.Transactions.StoreApi;
 namespace Loom.Analyzers.Transactions;
 
 /// <summary>
-/// Finds a put that writes a copy made by <c>with</c> back over the record that it was read from, outside a transaction.
-/// At run time Loom recognizes only the object of a read, and a copy is another object.
+/// Finds a put that writes a copy back over the record that it was read from, outside a transaction. At run time Loom
+/// recognizes only the object of a read. The result of <c>with</c> is another object, and so is that of a workflow's step.
 /// </summary>
 internal sealed class StaleCopies(ProjectSource source)
 {
@@ -20,7 +20,7 @@ internal sealed class StaleCopies(ProjectSource source)
     public Diagnostic? Check(IInvocationOperation call)
     {
         // Most calls end here, before the analyzer binds any helper that they call.
-        if (!IsPut(call) && !call.Arguments.Any(one => IsRecordOfProject(one.Value) && IsCopyOfRead(new(one.Value))))
+        if (!IsPut(call) && !call.Arguments.Any(one => MayBeCopy(one.Value) && IsCopyOfRead(new(one.Value))))
         {
             return null;
         }
@@ -82,12 +82,15 @@ internal sealed class StaleCopies(ProjectSource source)
             other.Beside(part((IInvocationOperation)other.Operation))
         );
 
-    private static bool IsRecordOfProject(IOperation value) =>
-        value.Unwrapped().Type is { IsRecord: true } type && !IsOfLoom(type);
+    private static bool MayBeCopy(IOperation value) =>
+        value.Unwrapped().Type is { } type
+        && !IsOfLoom(type)
+        && (type.IsRecord || (!IsOfDotNet(type) && value.Ancestors().Any(one => TakesJob(one.Method()))));
 
     private bool IsCopyOfRead(Expression value) => origins.WaysToReads(value).Any(HasCopy);
 
-    private static bool HasCopy(List<Expression> way) => way.Exists(one => one.Operation is IWithOperation);
+    private static bool HasCopy(List<Expression> way) =>
+        way.Exists(one => one.Operation is IWithOperation || IsJobCall(one.Operation, "StepAsync"));
 
     private bool IsStale(Expression put) =>
         !IsFenced(put)

@@ -24,19 +24,19 @@ internal static class TransactionRules
     public static readonly DiagnosticDescriptor EarlyReturn = Error(
         3,
         "A transaction returns between two writes",
-        "This return commits the write in line {0}, and skips the one in line {1}. To apply nothing, {2}. If it is meant to commit the earlier writes, call t.KeepWrites() before it."
+        "This {0} commits the write in line {1}, and skips the one in line {2}. To apply nothing, {3}. If it is meant to commit the earlier writes, call t.KeepWrites() before it."
     );
 
     public static readonly DiagnosticDescriptor OutsideObject = Error(
         4,
         "A transaction changes and puts an object from outside",
-        "'{0}' comes from outside the transaction's function, which runs again after a conflict. The change could count twice, or overwrite that of another writer. Read or create '{0}' inside the function, and move the checks that depend on it there too."
+        "'{0}' comes from outside the function, which runs again after a conflict. The change could count twice, or overwrite that of another writer. Read or create '{0}' inside the function, and move the checks that depend on it there too."
     );
 
     public static readonly DiagnosticDescriptor AssignmentAsResult = Error(
         5,
         "An update returns the value of an assignment",
-        "An update stores what its function returns, and C# returns the assigned value here, so that would replace the whole record. Write a block that makes the assignment and then returns '{0}'."
+        "An update stores what its function returns, and C# returns {1}. Write a block that makes the assignment and then returns '{0}'."
     );
 
     public static readonly DiagnosticDescriptor StaleCopy = Error(

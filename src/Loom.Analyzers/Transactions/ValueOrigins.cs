@@ -8,8 +8,8 @@ using static Loom.Analyzers.Transactions.StoreApi;
 namespace Loom.Analyzers.Transactions;
 
 /// <summary>
-/// Follows a record backwards to the read that has returned it: through variables, <c>with</c>, collections, and the
-/// helpers and repositories of the project.
+/// Follows a record backwards to the read that has returned it: through variables, <c>with</c>, collections, lambdas,
+/// the steps of a workflow, and the helpers and repositories of the project.
 /// </summary>
 internal sealed class ValueOrigins(ProjectSource source)
 {
@@ -65,16 +65,14 @@ internal sealed class ValueOrigins(ProjectSource source)
                 ? []
                 : source
                     .CalleesOf(call)
-                    .SelectMany(callee => callee.PartsOfBody())
-                    .Select(part => (part as IReturnOperation)?.ReturnedValue)
-                    .OfType<IOperation>()
+                    .SelectMany(callee => callee.Results())
                     .Select(result => new Expression(result, value));
         }
 
         return PartsOf(value.Operation).Select(value.Beside).OfType<Expression>();
     }
 
-    private static IEnumerable<IOperation?> PartsOf(IOperation value) =>
+    private IEnumerable<IOperation?> PartsOf(IOperation value) =>
         value switch
         {
             IAwaitOperation wait => [wait.Operation],
@@ -93,6 +91,10 @@ internal sealed class ValueOrigins(ProjectSource source)
             ],
             IArrayElementReferenceOperation element => [element.ArrayReference],
             IMemberReferenceOperation member when IsOfLibrary(member.Member) => [member.Instance],
+            IParameterReferenceOperation { Parameter.Ordinal: 0 } item => [SourceOfItem(item)],
+            IInvocationOperation step when IsJobCall(step, "StepAsync") => ResultsOf(step.Argument("run")),
+            IInvocationOperation { TargetMethod.Name: "Select" or "ConvertAll" } call
+                when IsOfDotNet(call.TargetMethod.ContainingType) => ResultsOf(call.Arguments.Last().Value.Unwrapped()),
 
             // An old version is put on purpose, to restore it. A projection is no record.
             IInvocationOperation { TargetMethod.Name: "AtRevision" or "Select" or "SelectMany" } => [],
@@ -101,11 +103,28 @@ internal sealed class ValueOrigins(ProjectSource source)
             // Only a generic method, such as First or ToListAsync, passes on the objects of its receiver.
             IInvocationOperation call when IsGeneric(call.TargetMethod.OriginalDefinition.ReturnType) =>
             [
-                call.Receiver(),
+                SubjectOf(call),
             ],
             ILocalReferenceOperation local => [.. ValuesBefore(local)],
             _ => [],
         };
+
+    private IEnumerable<IOperation?> ResultsOf(IOperation? function) => source.BodyOf(function)?.Results() ?? [];
+
+    /// <summary>Returns the collection whose items a lambda gets, as in <c>ForEach</c>, or the input of a step.</summary>
+    private static IOperation? SourceOfItem(IParameterReferenceOperation item) =>
+        item.Ancestors()
+            .FirstOrDefault(one => AreSame(one.Method(), item.Parameter.ContainingSymbol))
+            ?.PassedTo() switch
+        {
+            { } step when IsJobCall(step, "StepAsync") => step.Argument("input"),
+            { } call when IsOfDotNet(call.TargetMethod.ContainingType) => SubjectOf(call),
+            _ => null,
+        };
+
+    /// <summary>Returns the receiver of a call, or the collection of one such as <c>Task.WhenAll</c>.</summary>
+    private static IOperation? SubjectOf(IInvocationOperation call) =>
+        call.Receiver() ?? call.Arguments.Select(one => one.Value).FirstOrDefault(one => IsCollection(one.Type));
 
     private static bool IsGeneric(ITypeSymbol type) =>
         type is ITypeParameterSymbol

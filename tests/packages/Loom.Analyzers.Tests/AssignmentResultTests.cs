@@ -32,6 +32,20 @@ internal sealed class AssignmentResultTests
         Assert.That(await wrong.FixAndRunAsync(Rule), Is.EqualTo(5));
     }
 
+    [TestCase("count++", 6)]
+    [TestCase("count--", 4)]
+    public async Task After_the_fix_a_postfix_operator_changes_the_number(string change, int expected)
+    {
+        Source wrong = Stock.Run(
+            $"""await store.UpdateAsync<int>("apple", count => {change});""",
+            """await store.GetAsync<int>("apple")"""
+        );
+
+        Assert.That(await wrong.FixAndRunAsync(Rule), Is.EqualTo(expected));
+    }
+
+    [TestCase("""await store.UpdateAsync<int>("apple", count => ++count);""")]
+    [TestCase("""await shelves.UpdateInStepsAsync(s => s.Count++, name: "more");""")]
     [TestCase("""await shelves.UpdateInStepsAsync(s => s.Count = 3, name: "three");""")]
     [TestCase("""await shelves.UpdateAsync("apple", s => s ??= new Shelf());""")]
     [TestCase("""await shelves.UpdateAsync("apple", s => s!.Draft);""")]

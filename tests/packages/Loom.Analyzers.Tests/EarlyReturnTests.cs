@@ -9,6 +9,11 @@ internal sealed class EarlyReturnTests
     private const string Rule = "LOOMTXN003";
     private const string Sell = """t.Put("apple", 4);""";
     private const string Order = """t.Put("order", 1);""";
+    private const string EachLine =
+        "foreach (string line in lines) { int left = await t.GetAsync<int>(line); if (left == 0)";
+    private const string SellLine = "t.Put(line, left - 1);";
+    private const string TakeUntilEnough =
+        "int wanted = 7; foreach (string line in lines) { wanted -= await t.GetAsync<int>(line); t.Put(line, 0); if (wanted <= 0) return 200; }";
 
     [TestCase($"{Sell} if (soldOut) return 409; {Order} return 200;")]
     [TestCase(
@@ -30,6 +35,12 @@ internal sealed class EarlyReturnTests
     [TestCase($"""{Sell} if (soldOut) return 409; Till.Note("order"); return 200;""")]
     [TestCase($"{Sell} if (soldOut) return 409; await t.Query(items).ExecuteDeleteAsync(); return 200;")]
     [TestCase($"""{Sell} if (soldOut) return 409 + await t.GetAsync<int>("pear"); {Order} return 200;""")]
+    [TestCase($"bool ok = true; {EachLine} {{ ok = false; break; }} {SellLine} }} return ok ? 200 : 409;")]
+    [TestCase($"bool ok = true; {EachLine} {{ ok = false; break; }} {SellLine} }} if (ok) return 200; return 409;")]
+    [TestCase($"int code = 200; {EachLine} {{ code = 409; break; }} {SellLine} }} return code;")]
+    [TestCase(
+        $"List<string> errors = []; {EachLine} {{ errors.Add(line); break; }} {SellLine} }} if (errors.Count > 0) return 409; {Order} return 200;"
+    )]
     public async Task One_fix_rolls_back_and_the_other_commits(string function)
     {
         Source wrong = Commit(function);
@@ -57,6 +68,18 @@ internal sealed class EarlyReturnTests
         $"if (!Try()) throw new Exception(); return 200; bool Try() {{ {Sell} if (soldOut) return false; {Order} return true; }}"
     )]
     [TestCase($"{Sell} if (soldOut) return Fail(); {Order} return 200; int Fail() {{ t.Rollback(); return 409; }}")]
+    [TestCase($"{EachLine} break; {SellLine} }} return 200;")]
+    [TestCase(
+        $"bool ok = true; {EachLine} {{ ok = false; break; }} {SellLine} }} if (!ok) {{ t.Rollback(); return 409; }} return 200;"
+    )]
+    [TestCase(
+        $"bool ok = true; {EachLine} {{ ok = false; break; }} {SellLine} }} if (ok) return 200; throw new Exception();"
+    )]
+    [TestCase(
+        $"bool found = false; foreach (string line in lines) {{ if (line == \"pear\") {{ {Sell} found = true; break; }} }} return found ? 200 : 404;"
+    )]
+    [TestCase($"{TakeUntilEnough} t.Rollback(); return 409;")]
+    [TestCase($"{TakeUntilEnough} throw new Exception();")]
     public async Task A_function_that_commits_all_or_nothing_compiles(string function) =>
         Assert.That(await Commit(function).ErrorsAsync(), Is.Empty);
 
@@ -72,6 +95,21 @@ internal sealed class EarlyReturnTests
             Is.EqualTo("409 with 5 apples")
         );
     }
+
+    [Test]
+    public async Task A_break_that_reports_to_a_variable_outside_the_function_is_fixed_too()
+    {
+        Source wrong = Stock.Run(
+            $"int status = 200; await store.CommitAsync(async t => {{ {EachLine} {{ status = 409; break; }} {SellLine} }} }});",
+            """$"{status} with {await store.GetAsync<int>("apple")} apples" """
+        );
+
+        Assert.That(await wrong.FixAndRunAsync(Rule), Is.EqualTo("409 with 5 apples"));
+    }
+
+    [Test]
+    public async Task A_loop_that_returns_when_it_has_enough_is_an_error_if_its_failure_commits_too() =>
+        Assert.That(await Commit($"{TakeUntilEnough} return 409;").OffersAsync(Rule), Is.Not.Empty);
 
     [Test]
     public async Task The_completion_of_a_job_is_fixed_with_an_exception()

@@ -26,6 +26,7 @@ internal sealed class OutsideObjectTests
         $"foreach (Shelf shelf in all) {{ shelf.Count--; {Put} }}"
     )]
     [TestCase("Shelf shelf = new() { Count = 5 };", $"shelf.Count -= 1; {Put}")]
+    [TestCase(Read, """shelf.Count--; await t.UpdateAsync(shelves, "apple", _ => shelf);""")]
     public async Task After_the_fix_a_conflict_does_not_repeat_the_change(string before, string function) =>
         Assert.That(await Commit(before, function).FixAndRunAsync(Rule), Is.EqualTo(4));
 
@@ -67,6 +68,22 @@ internal sealed class OutsideObjectTests
 
         Assert.That(await wrong.OffersAsync(Rule), Is.Empty);
     }
+
+    [TestCase($$"""{{Read}} await shelves.UpdateAsync("apple", _ => { shelf.Count--; return shelf; });""")]
+    [TestCase($$"""{{Read}} await store.UpdateAsync<Shelf>("shelf", _ => { shelf.Sell(); return shelf; });""")]
+    [TestCase(
+        $$"""List<Shelf> all = await shelves.ToListAsync(); await store.CommitAsync(t => all.ForEach(shelf => { shelf.Count--; {{Put}} }));"""
+    )]
+    public async Task An_update_and_a_lambda_are_checked_too(string code) =>
+        Assert.That((await Stock.Run(code).ErrorsAsync()).Select(one => one.Id), Is.EqualTo([Rule]));
+
+    [TestCase($"""{Read} shelf.Count--; await shelves.UpdateAsync("apple", _ => shelf);""")]
+    [TestCase("""int sold = 0; await shelves.UpdateAsync("apple", s => { sold = s!.Count--; return s; });""")]
+    [TestCase(
+        """Shelf edit = new(); await shelves.UpdateAsync("apple", s => { edit.Count = s!.Count; return edit; });"""
+    )]
+    public async Task An_update_that_is_safe_to_repeat_compiles(string code) =>
+        Assert.That(await Stock.Run(code).ErrorsAsync(), Is.Empty);
 
     [TestCase("", $"{Read} shelf.Count--; {Put}")]
     [TestCase("Shelf? shelf = null;", $"""shelf = await t.GetAsync(shelves, "apple"); shelf!.Count--; {Put}""")]

@@ -8,6 +8,9 @@ internal sealed class StaleCopyTests
 {
     private const string Rule = "LOOMTXN006";
     private const string Read = """Item item = (await items.GetAsync("apple"))!;""";
+    private const string All = "List<Item> all = await items.ToListAsync();";
+    private const string LoadStep =
+        """Shelf shelf = await job.StepAsync("load", async ct => (await shelves.GetAsync("apple", ct))!);""";
     private const string Sold = "item with { Count = item.Count - 1 }";
     private const string Put = $"""await items.PutAsync("apple", {Sold});""";
 
@@ -68,6 +71,16 @@ internal sealed class StaleCopyTests
     [TestCase(
         "await foreach (var one in items.WithKeys()) await items.PutAsync(one.Key, one.Value with { Count = 0 });"
     )]
+    [TestCase($"{All} await Task.WhenAll(all.Select(item => items.PutAsync(item.Id, {Sold})));")]
+    [TestCase($"{All} foreach (Item one in all.Select(item => {Sold})) await items.PutAsync(one.Id, one);")]
+    [TestCase($"{All} foreach (Item one in all.ConvertAll(item => {Sold})) await items.PutAsync(one.Id, one);")]
+    [TestCase($"{All} await Parallel.ForEachAsync(all, async (item, _) => await items.PutAsync(item.Id, {Sold}));")]
+    [TestCase(
+        $$"""async Task RunAsync(WorkflowContext job) { {{LoadStep}} await job.StepAsync("save", ct => shelves.PutAsync("apple", shelf, ct)); }"""
+    )]
+    [TestCase(
+        $$"""async Task RunAsync(WorkflowContext job) { {{LoadStep}} await job.StepAsync("save", shelf, (input, _) => SaveAsync(input)); } Task SaveAsync(Shelf one) => shelves.PutAsync("apple", one);"""
+    )]
     public async Task Where_no_fix_is_safe_the_error_points_to_UpdateAsync(string code)
     {
         Source wrong = Stock.Run(code);
@@ -94,6 +107,13 @@ internal sealed class StaleCopyTests
     )]
     [TestCase(
         $"""await using LockHandle hold = await new LoomLock(store, "l").AcquireAsync(); {Read} await items.WithFence(hold.Fenced).PutAsync("apple", {Sold});"""
+    )]
+    [TestCase($"{All} await Task.WhenAll(all.Select(item => archive.PutAsync(item.Id, {Sold})));")]
+    [TestCase(
+        $$"""await store.CommitAsync(async t => { {{All}} all.ForEach(item => t.Put(items, item.Id, {{Sold}})); });"""
+    )]
+    [TestCase(
+        $$"""async Task RunAsync(WorkflowContext job) { {{LoadStep}} await job.StepAsync("copy", ct => shelves.PutAsync("pear", shelf, ct)); }"""
     )]
     public async Task A_copy_that_undoes_no_change_compiles(string code) =>
         Assert.That(await Stock.Run(code).ErrorsAsync(), Is.Empty);
