@@ -152,11 +152,11 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
     }
 
     /// <inheritdoc cref="RecordIdCheck{TKey, TValue}.RequireSet"/>
-    public void RequireIdForBlindPut(TValue value)
+    public void RequireIdForBlindPut(string id, TValue value)
     {
         if (keyIsId)
         {
-            RecordIdCheck<TKey, TValue>.RequireSet(Name, value);
+            RecordIdCheck<TKey, TValue>.RequireSet(Name, id, value);
         }
     }
 

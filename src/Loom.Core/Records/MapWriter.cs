@@ -129,7 +129,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         NewRecord next = map.Prepare(id, value) with { Origin = OriginOf(id, value) };
         if (next.Origin is null)
         {
-            map.RequireIdForBlindPut(value);
+            map.RequireIdForBlindPut(id, value);
         }
 
         writer.ThrowIfInTransaction();

@@ -14,12 +14,19 @@ internal static class RecordIdCheck<TKey, TValue>
     private static readonly Type KeyType = KeyFormat.IsTuple(typeof(TKey))
         ? typeof(TKey).GenericTypeArguments[^1]
         : typeof(TKey);
-    private static readonly StateField? Id = FindId();
-    private static readonly KeyPartFormat? Format = Id is null ? null : new(TypeOf(Id), isIndexed: false);
+    private static readonly StateField? Id = TypeFacts.IsOfRuntime(typeof(TValue))
+        ? null
+        : EntityRules.KeyOf(typeof(TValue));
+
+    // It is null if the id has another type than the key.
+    private static readonly KeyPartFormat? Format =
+        Id is not null && CanBeKey(TypeOf(Id)) ? new(TypeOf(Id), isIndexed: false) : null;
 
     // The value for which EF Core would generate an id. It generates none for an enum or a time.
     private static readonly object? Unset =
-        Id is not null && !TypeOf(Id).IsEnum && Format!.Form is KeyForms.Integer or KeyForms.Guid
+        Id is not null
+        && !TypeOf(Id).IsEnum
+        && (Format?.Form ?? KeyPart.FormOf(TypeOf(Id), isIndexed: false)) is KeyForms.Integer or KeyForms.Guid
             ? TypeFacts.ZeroOf(Id.Field.FieldType)
             : null;
 
@@ -29,14 +36,13 @@ internal static class RecordIdCheck<TKey, TValue>
     /// <exception cref="ArgumentException">The record's id is not its key.</exception>
     public static void Require(string map, string id, TValue value)
     {
-        if (Id is null)
+        if (Id is null || Format is null)
         {
             return;
         }
 
         object? own = Id.Field.GetValue(value);
-        ReadOnlySpan<char> lastPart = id.AsSpan(id.LastIndexOf(KeyFormat.Separator) + 1);
-        if (own is null || !lastPart.SequenceEqual(Format!.Write(own)))
+        if (own is null || !LastPartOf(id).SequenceEqual(Format.Write(own)))
         {
             throw new ArgumentException(
                 $"{TypeFacts.NameOf(typeof(TValue))}.{Id.Name} differs from the key of the record {KeyText.Show($"{map}/r/{id}")}. A map generates no ids, so a later put under that property would make a second record. Nothing was applied. Set {Id.Name} to the key first, for example from NextIdAsync. If the key of this map means something else, create the map with new LoomMapOptions {{ KeyIsId = false }}.",
@@ -50,9 +56,9 @@ internal static class RecordIdCheck<TKey, TValue>
     /// no such check, because they fail at the second record with that key.
     /// </summary>
     /// <exception cref="ArgumentException">The id is 0, or an empty GUID.</exception>
-    public static void RequireSet(string map, TValue value)
+    public static void RequireSet(string map, string id, TValue value)
     {
-        if (Unset is not null && Unset.Equals(Id!.Field.GetValue(value)))
+        if (Unset is not null && (Format is not null || IsTextOfUnset(id)) && Unset.Equals(Id!.Field.GetValue(value)))
         {
             throw new ArgumentException(
                 $"{TypeFacts.NameOf(typeof(TValue))}.{Id.Name} is not set. A map generates no ids, so each such put into the map '{map}' would replace the last. Nothing was applied. Set {Id.Name} first, for example from NextIdAsync. If 0 or an empty id is a real key here, call InsertAsync or UpdateAsync, or create the map with new LoomMapOptions {{ KeyIsId = false }}.",
@@ -64,10 +70,11 @@ internal static class RecordIdCheck<TKey, TValue>
     private static Type TypeOf(StateField field) =>
         Nullable.GetUnderlyingType(field.Field.FieldType) ?? field.Field.FieldType;
 
-    private static StateField? FindId() =>
-        !TypeFacts.IsOfRuntime(typeof(TValue)) && EntityRules.KeyOf(typeof(TValue)) is { } id && CanBeKey(TypeOf(id))
-            ? id
-            : null;
+    private static ReadOnlySpan<char> LastPartOf(string id) => id.AsSpan(id.LastIndexOf(KeyFormat.Separator) + 1);
+
+    /// <summary>Recognizes the key of <c>PutAsync(record.Id.ToString(), record)</c> for an id that is not set.</summary>
+    private static bool IsTextOfUnset(string id) =>
+        KeyType == typeof(string) && LastPartOf(id) is [_, ..] text && !text.ContainsAnyExcept('0', '-');
 
     /// <summary>An <c>int</c> can be the id under a key that is a <c>long</c>, or that wraps one.</summary>
     private static bool CanBeKey(Type id) =>

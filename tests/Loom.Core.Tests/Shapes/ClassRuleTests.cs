@@ -83,6 +83,8 @@ public sealed partial class ClassRuleTests
             () => store.Map<string, Keyed>("keyed").PutAsync("a", new("b", 1)),
             () =>
                 new LoomMap<int, Category>(store, "packed", LoomSerializer.MessagePack<Category>()).PutAsync(1, unset),
+            () => store.Map<string, Category>("by text").PutAsync($"{unset.Id}", unset),
+            () => store.Map<string, Ticket>("tickets").PutAsync(Guid.Empty.ToString(), new(Guid.Empty, "a")),
         ];
         foreach (Func<Task> write in writes)
         {
@@ -178,6 +180,8 @@ public sealed partial class ClassRuleTests
     public sealed record Holder<T>(T Held);
 
     public sealed record Category(int Id, string Name);
+
+    public sealed record Ticket(Guid Id, string Title);
 
     public sealed record Keyed([property: Key] string Code, int Rank);
 

@@ -331,7 +331,7 @@ public sealed partial class LoomTransaction
         NewRecord next = map.Prepare(id, value, BasisOf(name));
         if (origin is null && next.Basis == 0)
         {
-            map.RequireIdForBlindPut(value);
+            map.RequireIdForBlindPut(id, value);
         }
 
         if (MayBeStale(origin, next.Basis))
