@@ -7,10 +7,13 @@ namespace Loom.Core.Model;
 /// <param name="maxBytes">The max memory of the rows. With large rows it keeps fewer than the limit, but at least one.</param>
 internal sealed class TopRows(RowOrder order, long limit, long maxBytes)
 {
-    // The last row is on top, because it is the next to go.
-    private readonly PriorityQueue<Row, RowPlace> rows = new(Comparer<RowPlace>.Create((x, y) => order.Compare(y, x)));
+    // The rows stay in this list as long as they arrive in order, as from the keys or an index, and so need no sort.
+    private readonly List<Row> ordered = [];
 
-    public int Count => rows.Count;
+    // Otherwise they are all in this heap. The last row is on top, because it is the next to go.
+    private readonly PriorityQueue<Row, RowPlace> heap = new(Comparer<RowPlace>.Create((x, y) => order.Compare(y, x)));
+
+    public int Count => ordered.Count + heap.Count;
 
     public long Bytes { get; private set; }
 
@@ -18,19 +21,22 @@ internal sealed class TopRows(RowOrder order, long limit, long maxBytes)
     public RowPlace? Bound { get; private set; }
 
     /// <summary>The place of the last row, or null if there is none.</summary>
-    public RowPlace? Last => rows.Count == 0 ? null : rows.Peek().Place;
+    public RowPlace? Last =>
+        heap.Count > 0 ? heap.Peek().Place
+        : ordered.Count > 0 ? ordered[^1].Place
+        : null;
 
-    public IEnumerable<Row> Unsorted => rows.UnorderedItems.Select(one => one.Element);
+    public IEnumerable<Row> Unsorted => heap.Count > 0 ? heap.UnorderedItems.Select(one => one.Element) : ordered;
 
     /// <summary>Adds a row that comes before <see cref="Bound"/>.</summary>
     public void Add(Row row)
     {
-        rows.Enqueue(row, row.Place);
+        Insert(row);
         Bytes += row.Bytes;
-        bool isFull = rows.Count >= limit || Bytes > maxBytes;
-        while (rows.Count > 1 && (rows.Count > limit || Bytes > maxBytes))
+        bool isFull = Count >= limit || Bytes > maxBytes;
+        while (Count > 1 && (Count > limit || Bytes > maxBytes))
         {
-            Bytes -= rows.Dequeue().Bytes;
+            Bytes -= RemoveLast().Bytes;
         }
 
         Bound = isFull ? Last : Bound;
@@ -40,15 +46,49 @@ internal sealed class TopRows(RowOrder order, long limit, long maxBytes)
     /// <param name="others">How many further rows were dropped elsewhere.</param>
     public void Drop(long others = 0)
     {
-        limit -= rows.Count + others;
-        rows.Clear();
+        limit -= Count + others;
+        ordered.Clear();
+        heap.Clear();
         Bytes = 0;
     }
 
     public List<Row> ToSortedList()
     {
         List<Row> sorted = [.. Unsorted];
-        sorted.Sort((x, y) => order.Compare(x.Place, y.Place));
+        if (heap.Count > 0)
+        {
+            sorted.Sort((x, y) => order.Compare(x.Place, y.Place));
+        }
+
         return sorted;
+    }
+
+    private void Insert(Row row)
+    {
+        if (heap.Count == 0 && (ordered.Count == 0 || order.Compare(ordered[^1].Place, row.Place) < 0))
+        {
+            ordered.Add(row);
+            return;
+        }
+
+        if (ordered.Count > 0)
+        {
+            heap.EnqueueRange(ordered.Select(one => (one, one.Place)));
+            ordered.Clear();
+        }
+
+        heap.Enqueue(row, row.Place);
+    }
+
+    private Row RemoveLast()
+    {
+        if (heap.Count > 0)
+        {
+            return heap.Dequeue();
+        }
+
+        Row last = ordered[^1];
+        ordered.RemoveAt(ordered.Count - 1);
+        return last;
     }
 }
