@@ -55,6 +55,21 @@ internal sealed class ArithmeticTests
     }
 
     [Test]
+    public async Task The_sum_of_a_list_in_a_record_never_wraps_around()
+    {
+        LoomMap<int, Basket> baskets = SuiteStore.Open().Map<int, Basket>("baskets");
+        await baskets.FillAsync(new Basket([int.MaxValue, 1]), new Basket([1]));
+
+        Assert.That(await baskets.CountAsync(b => b.Cents.Sum() > 1), Is.EqualTo(1));
+        Assert.That(await baskets.SumAsync(b => (long)b.Cents.Sum()), Is.EqualTo(int.MaxValue + 2L));
+        await Assert.ThatAsync(() => baskets.MaxAsync(b => b.Cents.Sum()), Throws.TypeOf<OverflowException>());
+        await Assert.ThatAsync(
+            () => baskets.Select(b => b.Cents.Sum()).ToListAsync(),
+            Throws.TypeOf<OverflowException>()
+        );
+    }
+
+    [Test]
     public async Task A_delete_and_an_update_whose_filter_fails_change_nothing()
     {
         LoomMap<int, Sale> sales = SuiteStore.Open().Map<int, Sale>("sales");
@@ -204,6 +219,8 @@ internal sealed class ArithmeticTests
     }
 
     private sealed record Sale(int Cents, int Count, decimal Price);
+
+    private sealed record Basket(int[] Cents);
 
     private sealed record Call(string Name, Func<LoomQuery<int, Sale>, Task<object>> Loom, Func<Sale[], object> Linq);
 
