@@ -102,7 +102,7 @@ internal static class PlainRecords
     }
 
     public static Task<Revision> PutAsync<T>(Writer writer, string key, T value, LeaseId lease, CancellationToken ct) =>
-        PreparePut(writer, key, value, ct)(lease);
+        new PlainPut<T>(writer, key, value).SendAsync(lease, ct);
 
     public static Task<Revision> PutAsync<T>(
         Writer writer,
@@ -110,7 +110,7 @@ internal static class PlainRecords
         T value,
         TimeSpan timeToLive,
         CancellationToken ct
-    ) => PutWithSharedLeaseAsync(writer, timeToLive, PreparePut(writer, key, value, ct), ct);
+    ) => new PlainPut<T>(writer, key, value).SendAsync(timeToLive, ct);
 
     /// <summary>
     /// Builds the put of an object that was read from its key before the transaction. It keeps the stored properties that the
@@ -176,38 +176,6 @@ internal static class PlainRecords
         {
             throw TypedErrors.Overflow(key, amount);
         }
-    }
-
-    /// <summary>Serializes a value now, and returns the function that stores it with a lease.</summary>
-    private static Func<LeaseId, Task<Revision>> PreparePut<T>(Writer writer, string key, T value, CancellationToken ct)
-    {
-        ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(writer.Store);
-        byte[] next = serializer.WriteRecord(value);
-        byte[] name = KeyText.Bytes(key);
-        RecordOrigin? origin = RecordOrigins.Of(writer.Store, name, value);
-        return origin is null ? lease => writer.Keys.PutAsync(name, next, lease, ct) : PutIfCurrentAsync;
-
-        async Task<Revision> PutIfCurrentAsync(LeaseId lease)
-        {
-            CommitLoop loop = writer.Loop with { Key = name };
-            Revision written = await loop.RunAsync(AddAsync, ct).ConfigureAwait(false);
-            RecordOrigins.Note(writer.Store, name, value, next, written);
-            return written;
-
-            async ValueTask AddAsync(LoomTransaction t) =>
-                t.Add(await ReplaceAsync(t.Reader, name, next, lease, origin.Value, serializer).ConfigureAwait(false));
-        }
-    }
-
-    private static async Task<Revision> PutWithSharedLeaseAsync(
-        Writer writer,
-        TimeSpan timeToLive,
-        Func<LeaseId, Task<Revision>> put,
-        CancellationToken ct
-    )
-    {
-        writer.ThrowIfInTransaction();
-        return await SharedLeases.WriteAsync(writer.Store, "", timeToLive, put, ct).ConfigureAwait(false);
     }
 
     private sealed class Buffers

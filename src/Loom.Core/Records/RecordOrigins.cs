@@ -1,9 +1,8 @@
-using System.Numerics;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using Loom.Core.Runtime;
 using Loom.Core.Transactions;
 using Loom.Core.Values;
+using Loom.Platform;
 
 namespace Loom.Core.Records;
 
@@ -112,22 +111,7 @@ internal static class RecordOrigins
         }
     }
 
-    /// <summary>Each read computes this, so it uses the processor's CRC.</summary>
-    private static uint ChecksumOf(ReadOnlySpan<byte> bytes)
-    {
-        uint checksum = (uint)bytes.Length;
-        foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(bytes))
-        {
-            checksum = BitOperations.Crc32C(checksum, word);
-        }
-
-        foreach (byte rest in bytes[(bytes.Length & ~(sizeof(ulong) - 1))..])
-        {
-            checksum = BitOperations.Crc32C(checksum, rest);
-        }
-
-        return checksum;
-    }
+    private static uint ChecksumOf(ReadOnlySpan<byte> bytes) => Crc32C.Append((uint)bytes.Length, bytes);
 
     /// <summary>A hash costs no allocation. If two places collide, the put of a copy is rejected, and nothing is lost.</summary>
     private static int PlaceOf(ILoomStore store, ReadOnlySpan<byte> key) =>

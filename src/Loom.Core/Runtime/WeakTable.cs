@@ -41,7 +41,10 @@ internal sealed class WeakTable<T>
         public T Value;
     }
 
-    /// <summary>A hash table whose entries are only appended. When it is full, it drops those of collected objects.</summary>
+    /// <summary>
+    /// A list of entries that are only appended, with a hash table that is filled when someone searches. Most objects are
+    /// never searched for, and the random accesses of a hash table would double the cost of adding them.
+    /// </summary>
     private sealed class Shard
     {
         private const int MinCapacity = 64;
@@ -49,6 +52,7 @@ internal sealed class WeakTable<T>
         private readonly Lock gate = new();
         private Entry[] entries = new Entry[MinCapacity];
         private int[] buckets = new int[MinCapacity];
+        private int linkedCount;
         private int sweptAtCollection;
 
         public int Count { get; private set; }
@@ -57,13 +61,23 @@ internal sealed class WeakTable<T>
         {
             lock (gate)
             {
-                int position = PositionOf(owner, hash);
-                if (position < 0)
+                if (Count == entries.Length)
                 {
-                    position = Append(owner, hash);
+                    MakeRoom();
                 }
 
-                entries[position].Value = value;
+                ref Entry entry = ref entries[Count++];
+                if (entry.Owner.IsAllocated)
+                {
+                    entry.Owner.SetTarget(owner);
+                }
+                else
+                {
+                    entry.Owner = new(owner);
+                }
+
+                entry.Hash = hash;
+                entry.Value = value;
             }
         }
 
@@ -75,8 +89,16 @@ internal sealed class WeakTable<T>
             }
         }
 
+        /// <summary>Returns the newest entry of an object, or -1.</summary>
         private int PositionOf(object owner, int hash)
         {
+            while (linkedCount < Count)
+            {
+                ref int bucket = ref buckets[entries[linkedCount].Hash & (buckets.Length - 1)];
+                entries[linkedCount].Next = bucket;
+                bucket = ++linkedCount;
+            }
+
             int position = buckets[hash & (buckets.Length - 1)] - 1;
             while (position >= 0 && !IsOf(ref entries[position], owner, hash))
             {
@@ -89,45 +111,13 @@ internal sealed class WeakTable<T>
         private static bool IsOf(ref Entry entry, object owner, int hash) =>
             entry.Hash == hash && entry.Owner.TryGetTarget(out object? target) && ReferenceEquals(target, owner);
 
-        private int Append(object owner, int hash)
-        {
-            if (Count == entries.Length)
-            {
-                MakeRoom();
-            }
-
-            ref Entry entry = ref entries[Count];
-            if (entry.Owner.IsAllocated)
-            {
-                entry.Owner.SetTarget(owner);
-            }
-            else
-            {
-                entry.Owner = new(owner);
-            }
-
-            entry.Hash = hash;
-            Link(Count);
-            return Count++;
-        }
-
-        private void Link(int position)
-        {
-            ref int bucket = ref buckets[entries[position].Hash & (buckets.Length - 1)];
-            entries[position].Next = bucket;
-            bucket = position + 1;
-        }
-
         /// <summary>Leaves the table at least a quarter empty, so that this work is constant for each added entry.</summary>
         private void MakeRoom()
         {
             int collections = GC.CollectionCount(0);
             int collectionsWhileFilling = collections - sweptAtCollection;
             sweptAtCollection = collections;
-            if (collectionsWhileFilling > 0)
-            {
-                Sweep();
-            }
+            Sweep();
 
             // An object stays until the next collection. So a table that is filled once for each collection is in use.
             bool isOversized = Count < entries.Length / 8 && collectionsWhileFilling > 4;
@@ -139,29 +129,33 @@ internal sealed class WeakTable<T>
             {
                 Resize(entries.Length / 2);
             }
-
-            Array.Clear(buckets);
-            for (int position = 0; position < Count; position++)
-            {
-                Link(position);
-            }
         }
 
-        /// <summary>Moves the entries of living objects to the front. The others stay behind them, to lend their handles.</summary>
+        /// <summary>Moves one entry for each living object to the front. The others stay behind them, to lend their handles.</summary>
         private void Sweep()
         {
-            int living = 0;
-            for (int position = 0; position < Count; position++)
+            int formerCount = Count;
+            Count = 0;
+            linkedCount = 0;
+            Array.Clear(buckets);
+            for (int position = 0; position < formerCount; position++)
             {
-                if (entries[position].Owner.TryGetTarget(out _))
+                Entry entry = entries[position];
+                if (!entry.Owner.TryGetTarget(out object? owner))
                 {
-                    Entry entry = entries[position];
-                    entries[position] = entries[living];
-                    entries[living++] = entry;
+                    continue;
+                }
+
+                if (PositionOf(owner, entry.Hash) is >= 0 and int earlier)
+                {
+                    entries[earlier].Value = entry.Value;
+                }
+                else
+                {
+                    entries[position] = entries[Count];
+                    entries[Count++] = entry;
                 }
             }
-
-            Count = living;
         }
 
         private void Resize(int capacity)
@@ -173,6 +167,7 @@ internal sealed class WeakTable<T>
 
             Array.Resize(ref entries, capacity);
             buckets = new int[capacity];
+            linkedCount = 0;
         }
     }
 }

@@ -249,6 +249,24 @@ internal sealed class StalePutTests
         Assert.That(table.Count, Is.LessThan(100_000), "200,000 objects were added");
     }
 
+    [Test]
+    [Needs(Need.TestStore)]
+    public void The_table_keeps_only_the_last_value_of_an_object()
+    {
+        WeakTable<int> table = new();
+        object owner = new();
+        for (int value = 1; value <= 10_000; value++)
+        {
+            table.Set(owner, value);
+            if (value % 7 == 0)
+            {
+                Assert.That(table.Find(owner), Is.EqualTo(value));
+            }
+        }
+
+        Assert.That(table.Count, Is.LessThan(100));
+    }
+
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static WeakReference Fill(WeakTable<int> table, List<object> living)
     {
