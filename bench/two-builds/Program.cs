@@ -37,6 +37,14 @@ LoomIndex<string, long, Account> byCustomer = accounts.AddIndex("customer", acco
 accounts.AddIndex("balance", account => account.Balance);
 long loaded = 0;
 
+#if HAS_LINQ
+// The lists have maps of their own. The other calls scatter their records on the disk, and differently on each side.
+LoomMap<long, Item> listedItems = new(store, "listed-items");
+LoomMap<long, Account> listedAccounts = new(store, "listed-accounts");
+await listedItems.LoadAsync(Enumerable.Range(0, KeyCount).Select(i => item with { Count = i }), one => one.Count);
+await listedAccounts.LoadAsync(Enumerable.Range(0, KeyCount).Select(i => Account.Open(i)), one => one.Id);
+#endif
+
 Dictionary<string, Func<Task<int>>> kinds = new()
 {
     ["put of bytes"] = () =>
@@ -105,8 +113,8 @@ Dictionary<string, Func<Task<int>>> kinds = new()
             }
         }),
 #if HAS_LINQ
-    ["listed record of 90 B"] = async () => (await map.ToListAsync()).Count,
-    ["listed record of 500 B"] = async () => (await accounts.Take(KeyCount).ToListAsync()).Count,
+    ["listed record of 90 B"] = async () => (await listedItems.ToListAsync()).Count,
+    ["listed record of 500 B"] = async () => (await listedAccounts.ToListAsync()).Count,
 #endif
     ["50 records by an index"] = async () =>
     {
