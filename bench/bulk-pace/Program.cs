@@ -49,7 +49,11 @@ async Task<object> RunAsync(string command, int records)
         case "load":
             return await accounts.LoadAsync(Accounts(records), account => account.Id);
         case "start-loads":
+#if HAS_OVERWRITE
             return Repeat(() => accounts.LoadAsync(Accounts(records), account => account.Id, overwrite: true));
+#else
+            return Repeat(() => accounts.LoadAsync(Accounts(records), account => account.Id));
+#endif
         case "start-updates":
             return Repeat(UpdateAllAsync);
         case "start-build":

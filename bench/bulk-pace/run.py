@@ -41,6 +41,8 @@ def build(checkout, folder):
     folder.mkdir()
     checkout = pathlib.Path(checkout).resolve()
     constants = "HAS_UPDATE_IN_STEPS" if (checkout / "src/Loom.Core/Records/BulkUpdates").exists() else ""
+    if "bool overwrite" in (checkout / "src/Loom.Core/Records/LoomMap.Load.cs").read_text():
+        constants += ";HAS_OVERWRITE"
     (folder / "replica.csproj").write_text(PROJECT.format(source=HERE, checkout=checkout, constants=constants))
     subprocess.run(["dotnet", "build", folder, "-c", "Release", "-v", "q"], check=True, stdout=sys.stderr)
     return folder / "bin/Release/net11.0/replica.dll"
