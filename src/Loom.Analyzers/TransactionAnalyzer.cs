@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Loom.Analyzers.Checks;
 using Loom.Analyzers.Code;
 using Loom.Analyzers.Transactions;
 using Microsoft.CodeAnalysis;
@@ -45,6 +46,7 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
                     .. AssignmentResults.Check(call, source),
                     .. outside.CheckUpdate(call),
                     copies.Check(call),
+                    CheckResultIsUsed(call),
                 ],
                 _ when part == member || part.IsFunction() => CheckFunction(part, source, code),
                 _ => [],
@@ -91,6 +93,16 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
 
         return findings;
     }
+
+    private static Diagnostic? CheckResultIsUsed(IInvocationOperation call) =>
+        call.TargetMethod.Name == "PutIfUnchangedAsync"
+        && IsOfLoom(call.TargetMethod)
+        && call.Ancestors()
+            .SkipWhile(one => one is IInvocationOperation { TargetMethod.Name: "ConfigureAwait" })
+            .First()
+            is IAwaitOperation { Parent: IExpressionStatementOperation }
+            ? TransactionRules.IgnoredConflict.At(call)
+            : null;
 
     private static bool IsCurrentTransaction(IOperation part) =>
         part is IPropertyReferenceOperation { Property.Name: "Current" } read

@@ -36,6 +36,7 @@ public sealed class CodeFixes : CodeFixProvider
         [TransactionRules.OutsideObject.Id] = TransactionFixes.ReadInside,
         [TransactionRules.AssignmentAsResult.Id] = UpdateFixes.ReturnRecord,
         [TransactionRules.StaleCopy.Id] = UpdateFixes.ReplacePut,
+        [TransactionRules.KeptState.Id] = TransactionFixes.Reset,
     };
 
     public override ImmutableArray<string> FixableDiagnosticIds => [.. FixesByRule.Keys];

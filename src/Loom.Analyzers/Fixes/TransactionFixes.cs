@@ -99,6 +99,29 @@ internal static class TransactionFixes
         }
     }
 
+    /// <summary>Repeats the initializer of a variable at the start of the function, unless other code has changed it since.</summary>
+    public static IEnumerable<Fix> Reset(FixSite site)
+    {
+        IOperation function = TransactionFunctionOf(site.Operation) ?? site.Operation.Function();
+        if (
+            function.Syntax is LambdaExpressionSyntax { Block: { } block }
+            && TargetOf(site.Operation) is { } target
+            && StartOf(target) is ILocalReferenceOperation use
+            && OriginOf(use) is { } origin
+            && origin.Syntax.FirstAncestorOrSelf<EqualsValueClauseSyntax>()?.Value is { } initial
+            && !origin.DescendantsAndSelf().Any(one => one is IInvocationOperation or IAwaitOperation)
+            && (SymbolOf(target) is not null && site.Operation is not IInvocationOperation || PathOf(origin).Count == 0)
+            && function.Loops().All(loop => loop.Contains(origin))
+            && site.Code.Source.WritesOf([use.Local]).All(function.Contains)
+        )
+        {
+            yield return new Fix($"Reset '{use.Local.Name}' in each run").Insert(
+                block.Statements[0].SpanStart,
+                $"{use.Local.Name} = {initial};\n"
+            );
+        }
+    }
+
     private static bool MayUseTransaction(IOperation result) =>
         result.DescendantsAndSelf().Any(one => one is IAwaitOperation || IsTransaction(one.Type) || IsQuery(one.Type));
 }

@@ -20,7 +20,7 @@ internal static class AssignmentResults
             || !StoreApi.IsOfLoom(call.TargetMethod)
             || call.Argument("update") is not { } update
             || source.BodyOf(update) is not { } function
-            || function.Method() is not { ReturnsVoid: false, Parameters.Length: > 0 } method
+            || function.Method() is not { Parameters.Length: > 0 } method
         )
         {
             return [];
@@ -28,8 +28,17 @@ internal static class AssignmentResults
 
         IParameterSymbol record = method.Parameters[method.Parameters.Length - 1];
         bool isInFile = function.Syntax.SyntaxTree == call.Syntax.SyntaxTree;
-        return from result in function.Results()
-            let mistake = MistakeOf(record, result)
+
+        // A function without a result can change only the object that it gets.
+        IEnumerable<IOperation> results = method.ReturnsVoid
+            ? function
+                .PartsOfBody()
+                .Where(one => one is IAssignmentOperation && AreSame(SymbolOf(TargetOf(one)), record))
+            : function.Results();
+        return from result in results
+            let mistake = method.ReturnsVoid
+                ? "nothing here, so the new value would be lost"
+                : MistakeOf(record, result)
             where mistake is not null
             select TransactionRules.AssignmentAsResult.At(isInFile ? result : update, record.Name, mistake);
     }
@@ -39,6 +48,11 @@ internal static class AssignmentResults
         {
             IIncrementOrDecrementOperation { IsPostfix: true } step when AreSame(SymbolOf(step.Target), record) =>
                 "the old value here, so nothing would change",
+            IConditionalOperation { WhenFalse: { } other } choice => MistakeOf(record, choice.WhenTrue)
+                ?? MistakeOf(record, other),
+            ISwitchExpressionOperation choice => choice
+                .Arms.Select(arm => MistakeOf(record, arm.Value))
+                .FirstOrDefault(one => one is not null),
             _ when AssignsMemberOf(record, result) => "the assigned value here, which would replace the whole record",
             _ => null,
         };
@@ -46,8 +60,6 @@ internal static class AssignmentResults
     private static bool AssignsMemberOf(IParameterSymbol record, IOperation? result) =>
         result?.Unwrapped() switch
         {
-            IConditionalOperation choice => AssignsMemberOf(record, choice.WhenTrue)
-                || AssignsMemberOf(record, choice.WhenFalse),
             IConditionalAccessOperation { WhenNotNull: IAssignmentOperation } access => AreSame(
                 SymbolOf(StartOf(access.Operation)),
                 record

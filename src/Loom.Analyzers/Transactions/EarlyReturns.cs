@@ -9,7 +9,7 @@ using static Loom.Analyzers.Transactions.StoreApi;
 namespace Loom.Analyzers.Transactions;
 
 /// <summary>
-/// Finds a <c>return</c> that commits one write and skips another which would have followed it. With EF Core such a return
+/// Finds a <c>return</c> that commits one write, and skips another or may report a failure. With EF Core such a return
 /// skips <c>SaveChanges</c> and stores nothing, but here it stores half an order.
 /// </summary>
 internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
@@ -28,9 +28,10 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
             return [];
         }
 
-        // The fix of a return also covers a break that leads to it.
+        // The fix of one finding often covers the later kinds too.
         IInvocationOperation[] writes = [.. parts.OfType<IInvocationOperation>().Where(code.Writes)];
         Diagnostic[] findings = [.. CheckReturns(function, exits, writes)];
+        findings = findings.Length > 0 ? findings : [.. CheckChoices(function, exits, writes)];
         return findings.Length > 0 ? findings : CheckBreaks(function, breaks, writes);
     }
 
@@ -53,11 +54,39 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
                     && !IsAbortedByCallers(function)
                 )
                 {
-                    yield return Report(exit, first, second);
+                    yield return Report(exit, first, $"skips the one in line {LineOf(second)}");
                     break;
                 }
             }
         }
+    }
+
+    /// <summary>Finds <c>if (item.Count &lt; 0) return Conflict(); return Ok();</c> after the last write of a transaction.</summary>
+    private IEnumerable<Diagnostic> CheckChoices(
+        IOperation function,
+        IReturnOperation[] exits,
+        IInvocationOperation[] writes
+    )
+    {
+        if (function.PassedTo()?.TargetMethod is not { Name: "CommitAsync" } commit || !IsOfLoom(commit))
+        {
+            return [];
+        }
+
+        IReturnOperation[] committing = [.. exits.Where(one => one.ReturnedValue is not null && !RollsBack(one))];
+        IEnumerable<IGrouping<IReturnOperation, IInvocationOperation>> choices =
+            from write in writes
+            let later = committing.Where(LaterCode.After(write).Contains).ToArray()
+            from first in later
+            where first.AncestorsInFunction().Any(one => one is IConditionalOperation or ISwitchOperation)
+            where !ReportsFailureOf(write, first)
+            from second in later
+            where second.EndsAfter(first) && !HaveSameResult(first, second)
+            where !writes.Any(other => other.EndsAfter(write) && second.EndsAfter(other))
+            from exit in new[] { first, second }
+            where !IsDecided(exit)
+            group write by exit;
+        return choices.Select(one => Report(one.Key, one.First(), "may report a failure"));
     }
 
     private IEnumerable<Diagnostic> CheckBreaks(
@@ -71,14 +100,14 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
             exit.GetCorrespondingOperation()!.Contains(one) && LaterCode.After(one).Contains(exit)
         )
         where write is not null && !ReportingBreaks.TestsOf(exit).Any(Decides)
-        select Report(exit, write, write);
+        select Report(exit, write, "skips those of the later rounds");
 
-    private static Diagnostic Report(IOperation exit, IOperation committed, IOperation skipped) =>
+    private static Diagnostic Report(IOperation exit, IOperation committed, string objection) =>
         TransactionRules.EarlyReturn.At(
             exit,
             exit is IReturnOperation ? "return" : "break",
             LineOf(committed),
-            LineOf(skipped),
+            objection,
             CannotRollBack(TransactionFunctionOf(exit))
                 ? "throw an exception, or return before the first write"
                 : "call t.Rollback() before it"
@@ -167,12 +196,19 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
     }
 
     /// <summary>
-    /// Recognizes the return that ends a loop once it has done enough, in a function whose other ends all roll back or throw.
+    /// Recognizes the return that ends a loop once it has done enough, in a function whose other ends roll back, throw, or
+    /// return the same.
     /// </summary>
-    private static bool IsOnlyWayToCommit(IReturnOperation exit, IEnumerable<IReturnOperation> exits) =>
+    private bool IsOnlyWayToCommit(IReturnOperation exit, IEnumerable<IReturnOperation> exits) =>
         exit.Loops().Any()
         && (exit.ReturnedValue is not null || exit.StatementsAfter().Any(one => one is IThrowOperation))
-        && exits.All(one => one == exit || CallsBefore(one).Any(call => IsTransactionCall(call, "Rollback")));
+        && exits.All(one => one == exit || RollsBack(one) || HaveSameResult(one, exit));
+
+    private static bool HaveSameResult(IReturnOperation one, IReturnOperation other) =>
+        one.ReturnedValue is { } left && other.ReturnedValue is { } right && Expression.AreEqual(new(left), new(right));
+
+    private bool RollsBack(IReturnOperation exit) =>
+        CallsBefore(exit).SelectMany(code.Reach).Any(call => IsTransactionCall(call, "Rollback"));
 
     /// <summary>
     /// Returns whether each path to an exit passes <c>Rollback</c> or <c>KeepWrites</c>. A helper that writes rolls back only

@@ -75,6 +75,13 @@ internal sealed class Expression(IOperation operation, Expression? call = null)
                 .All(isEqual => isEqual);
     }
 
-    /// <summary>Replaces a helper's parameter with the caller's argument.</summary>
-    public Expression Resolved() => InCaller()?.Resolved() ?? this;
+    /// <summary>Replaces a helper's parameter with the caller's argument, and that of a step with its input.</summary>
+    public Expression Resolved() =>
+        (InCaller() ?? Beside(CallOfLambda(Operation)?.Argument("input")))?.Resolved() ?? this;
+
+    /// <summary>For the first parameter of a lambda, returns the call that gets this lambda. Otherwise it returns null.</summary>
+    public static IInvocationOperation? CallOfLambda(IOperation use) =>
+        use is IParameterReferenceOperation { Parameter: { Ordinal: 0 } parameter }
+            ? use.Ancestors().FirstOrDefault(one => AreSame(one.Method(), parameter.ContainingSymbol))?.PassedTo()
+            : null;
 }

@@ -46,6 +46,12 @@ internal sealed class OutsideObjects(ProjectSource source)
                 yield return TransactionRules.OutsideObject.At(change, variable.Name);
             }
         }
+
+        // The fix of an object that is put also resets its variable.
+        foreach (Diagnostic finding in reported.Count == 0 ? KeptState.Check(function) : [])
+        {
+            yield return finding;
+        }
     }
 
     /// <summary>Returns the use of a variable from outside the function that a value may come from, or null.</summary>
@@ -65,7 +71,8 @@ internal sealed class OutsideObjects(ProjectSource source)
         return puts.Select(put => (put, StaleCopies.ValueOf(put)));
     }
 
-    private static IOperation? FunctionOfUpdate(IInvocationOperation call) =>
+    /// <summary>Returns the lambda of a call of <c>UpdateAsync</c>, or null for any other call.</summary>
+    public static IOperation? FunctionOfUpdate(IInvocationOperation call) =>
         IsReadOfKey(call) ? call.Argument("update") as IAnonymousFunctionOperation : null;
 
     private IEnumerable<ISymbol?> NamesOf(Expression value, IOperation function) =>
@@ -92,7 +99,7 @@ internal sealed class OutsideObjects(ProjectSource source)
             );
 
     /// <summary>Returns whether each run first gives a variable or a member a new value, or clears its collection.</summary>
-    private static bool IsReplacedBefore(IOperation use, IOperation function) =>
+    public static bool IsReplacedBefore(IOperation use, IOperation function) =>
         function
             .Descendants()
             .Where(use.EndsAfter)
@@ -123,7 +130,7 @@ internal sealed class OutsideObjects(ProjectSource source)
     }
 
     /// <summary>Returns whether a change depends on the old value, so that making it twice gives another result.</summary>
-    private static bool Accumulates(IOperation write) =>
+    public static bool Accumulates(IOperation write) =>
         write switch
         {
             ISimpleAssignmentOperation set => PathOf(set.Target) is { Count: > 0 } path

@@ -29,10 +29,16 @@ internal static class ReportingBreaks
         return first < 0 ? [] : later.Skip(first);
     }
 
-    /// <summary>Returns the variables from outside the loop that the block of a <c>break</c> changes.</summary>
+    /// <summary>Returns the variables from outside the loop that the block of a <c>break</c> changes, and the flags of its test.</summary>
     private static IEnumerable<ISymbol> FlagsOf(IBranchOperation exit) =>
         exit.Parent!.ChildOperations.OfType<IExpressionStatementOperation>()
             .Select(statement => PathOf(TargetOf(statement.Operation)).FirstOrDefault())
+            .Concat(
+                (exit.AncestorsInFunction().OfType<IConditionalOperation>().FirstOrDefault()?.Condition)
+                    .DescendantsAndSelf()
+                    .Where(one => one is ILocalReferenceOperation { Type.SpecialType: SpecialType.System_Boolean })
+                    .Select(SymbolOf)
+            )
             .OfType<ISymbol>()
             .Where(variable => !IsDeclaredIn(variable, exit.GetCorrespondingOperation()!));
 }

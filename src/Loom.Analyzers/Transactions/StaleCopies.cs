@@ -19,6 +19,13 @@ internal sealed class StaleCopies(ProjectSource source)
     /// <param name="call">Any call. It may be a put, or a helper that puts one of its arguments.</param>
     public Diagnostic? Check(IInvocationOperation call)
     {
+        if (OutsideObjects.FunctionOfUpdate(call) is { } update)
+        {
+            return update.Results().Any(result => IgnoresCurrent(call, update, result))
+                ? TransactionRules.StaleCopy.At(call)
+                : null;
+        }
+
         // Most calls end here, before the analyzer binds any helper that they call.
         if (!IsPut(call) && !call.Arguments.Any(one => MayBeCopy(one.Value) && IsCopyOfRead(new(one.Value))))
         {
@@ -92,12 +99,26 @@ internal sealed class StaleCopies(ProjectSource source)
     private static bool HasCopy(List<Expression> way) =>
         way.Exists(one => one.Operation is IWithOperation || IsJobCall(one.Operation, "StepAsync"));
 
+    /// <summary>Recognizes <c>UpdateAsync(key, _ => old with { … })</c>, which is a put in disguise.</summary>
+    private bool IgnoresCurrent(IInvocationOperation call, IOperation update, IOperation result) =>
+        TransactionFunctionOf(call) is null
+        && !Mentions(update, update.Method()!.Parameters[0])
+        && !IsFenced(new(call))
+        && origins
+            .WaysToReads(new(result))
+            .Any(way => way.Exists(one => one.Operation is IWithOperation) && HasSameRecord(new(call), way));
+
+    /// <summary>Recognizes <c>await map.GetAsync(key) ?? new()</c>. Of two requests that both find nothing, one would be lost.</summary>
+    private bool MayBeNew(Expression value, List<Expression> way) =>
+        way[way.Count - 1].Operation is IInvocationOperation
+        && origins.Trail(value).Exists(one => one.Operation is IObjectCreationOperation);
+
     private bool IsStale(Expression put) =>
         !IsFenced(put)
         && origins
             .WaysToReads(ValueOf(put))
             .Any(way =>
-                HasCopy(way)
+                (HasCopy(way) || MayBeNew(ValueOf(put), way))
                 // A helper that makes both the read and the put has the error itself.
                 && (put.Call is null || way.Exists(one => one.Call is null))
                 && IsUnprotected(way[way.Count - 1], put)

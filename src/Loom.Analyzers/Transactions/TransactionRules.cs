@@ -23,8 +23,8 @@ internal static class TransactionRules
 
     public static readonly DiagnosticDescriptor EarlyReturn = Error(
         3,
-        "A transaction returns between two writes",
-        "This {0} commits the write in line {1}, and skips the one in line {2}. To apply nothing, {3}. If it is meant to commit the earlier writes, call t.KeepWrites() before it."
+        "A transaction returns early after a write",
+        "This {0} commits the write in line {1}, and {2}. To apply nothing, {3}. If it is meant to commit the earlier writes, call t.KeepWrites() before it."
     );
 
     public static readonly DiagnosticDescriptor OutsideObject = Error(
@@ -42,11 +42,23 @@ internal static class TransactionRules
     public static readonly DiagnosticDescriptor StaleCopy = Error(
         6,
         "A put stores a copy of a record that was read outside a transaction",
-        "This copy comes from a read outside a transaction, so the put would undo each change since that read. Use UpdateAsync, and make the copy from the value that it passes to you. To fail if the record has changed, use PutIfUnchangedAsync."
+        "This value depends on a read outside a transaction, so it would undo each change since that read. Use UpdateAsync, and make the new value from the one that it passes to your function, which is null if there is no record."
+    );
+
+    public static readonly DiagnosticDescriptor KeptState = Error(
+        7,
+        "A transaction keeps state between its runs",
+        "'{0}' is declared outside the function, which runs again after a conflict. That run would find what the failed one has left in it. Declare it inside the function, and return what the caller needs. Or reset it in the function's first line."
+    );
+
+    public static readonly DiagnosticDescriptor IgnoredConflict = Error(
+        8,
+        "The result of a conditional put is ignored",
+        "PutIfUnchangedAsync does not throw if the record has changed. It stores nothing, and returns null. Test its result, and report the conflict. If a skipped put is fine, write '_ =' before the await."
     );
 
     public static ImmutableArray<DiagnosticDescriptor> All =>
-        [Dropped, NotPut, EarlyReturn, OutsideObject, AssignmentAsResult, StaleCopy];
+        [Dropped, NotPut, EarlyReturn, OutsideObject, AssignmentAsResult, StaleCopy, KeptState, IgnoredConflict];
 
     private static DiagnosticDescriptor Error(int number, string title, string message) =>
         new($"LOOMTXN{number:D3}", title, message, "Reliability", DiagnosticSeverity.Error, isEnabledByDefault: true);

@@ -91,7 +91,11 @@ internal sealed class ValueOrigins(ProjectSource source)
             ],
             IArrayElementReferenceOperation element => [element.ArrayReference],
             IMemberReferenceOperation member when IsOfLibrary(member.Member) => [member.Instance],
-            IParameterReferenceOperation { Parameter.Ordinal: 0 } item => [SourceOfItem(item)],
+            IParameterReferenceOperation item => [SourceOfItem(item)],
+            ICollectionExpressionOperation or ISpreadOperation or ITranslatedQueryOperation or ITupleOperation =>
+            [
+                .. value.ChildOperations,
+            ],
             IInvocationOperation step when IsJobCall(step, "StepAsync") => ResultsOf(step.Argument("run")),
             IInvocationOperation { TargetMethod.Name: "Select" or "ConvertAll" } call
                 when IsOfDotNet(call.TargetMethod.ContainingType) => ResultsOf(call.Arguments.Last().Value.Unwrapped()),
@@ -113,11 +117,10 @@ internal sealed class ValueOrigins(ProjectSource source)
 
     /// <summary>Returns the collection whose items a lambda gets, as in <c>ForEach</c>, or the input of a step.</summary>
     private static IOperation? SourceOfItem(IParameterReferenceOperation item) =>
-        item.Ancestors()
-            .FirstOrDefault(one => AreSame(one.Method(), item.Parameter.ContainingSymbol))
-            ?.PassedTo() switch
+        Expression.CallOfLambda(item) switch
         {
             { } step when IsJobCall(step, "StepAsync") => step.Argument("input"),
+            { } fan when IsJobCall(fan, "FanOutAsync") => fan.Argument("items"),
             { } call when IsOfDotNet(call.TargetMethod.ContainingType) => SubjectOf(call),
             _ => null,
         };

@@ -44,6 +44,12 @@ internal sealed class AssignmentResultTests
         Assert.That(await wrong.FixAndRunAsync(Rule), Is.EqualTo(expected));
     }
 
+    [TestCase("""await store.UpdateAsync<int>("apple", count => count < 9 ? count++ : count);""")]
+    [TestCase("""await store.UpdateAsync<int>("apple", count => count switch { 9 => 0, _ => count++ });""")]
+    [TestCase("""await items.UpdateInStepsAsync(item => { item = item.Sold(); }, name: "sell");""")]
+    public async Task An_update_that_would_change_nothing_is_an_error(string update) =>
+        Assert.That((await Stock.Run(update).ErrorsAsync()).Select(one => one.Id), Is.EqualTo([Rule]));
+
     [TestCase("""await store.UpdateAsync<int>("apple", count => ++count);""")]
     [TestCase("""await shelves.UpdateInStepsAsync(s => s.Count++, name: "more");""")]
     [TestCase("""await shelves.UpdateInStepsAsync(s => s.Count = 3, name: "three");""")]

@@ -17,12 +17,6 @@ internal sealed class EarlyReturnTests
 
     [TestCase($"{Sell} if (soldOut) return 409; {Order} return 200;")]
     [TestCase(
-        "foreach (string line in lines) { int left = await t.GetAsync<int>(line); if (left == 0) { return 409; } t.Put(line, left - 1); } return 200;"
-    )]
-    [TestCase(
-        "for (int i = 0; i < 2; i++) { if (await t.UpdateAsync<int>(lines[i], n => n - 1) < 0) return 409; } return 200;"
-    )]
-    [TestCase(
         "foreach (string line in lines) { if (await t.GetAsync<int>(line) > 0) { t.Put(line, 4); continue; } return 409; } return 200;"
     )]
     [TestCase("foreach (string line in lines) { if (!await Till.TrySellAsync(t, line)) return 409; } return 200;")]
@@ -36,7 +30,9 @@ internal sealed class EarlyReturnTests
     [TestCase($"{Sell} if (soldOut) return 409; await t.Query(items).ExecuteDeleteAsync(); return 200;")]
     [TestCase($"""{Sell} if (soldOut) return 409 + await t.GetAsync<int>("pear"); {Order} return 200;""")]
     [TestCase($"bool ok = true; {EachLine} {{ ok = false; break; }} {SellLine} }} return ok ? 200 : 409;")]
-    [TestCase($"bool ok = true; {EachLine} {{ ok = false; break; }} {SellLine} }} if (ok) return 200; return 409;")]
+    [TestCase(
+        $"bool ok = true; foreach (string line in lines) {{ int left = await t.GetAsync<int>(line); ok = left > 0; if (!ok) break; {SellLine} }} return ok ? 200 : 409;"
+    )]
     [TestCase($"int code = 200; {EachLine} {{ code = 409; break; }} {SellLine} }} return code;")]
     [TestCase(
         $"List<string> errors = []; {EachLine} {{ errors.Add(line); break; }} {SellLine} }} if (errors.Count > 0) return 409; {Order} return 200;"
@@ -52,7 +48,11 @@ internal sealed class EarlyReturnTests
     [TestCase($"if (soldOut) return 409; {Sell} {Order} return 200;")]
     [TestCase($"if (soldOut) {{ {Order} return 201; }} {Sell} return 200;")]
     [TestCase($"{Sell} if (soldOut) {{ {Order} }} return 200;")]
-    [TestCase($"{Sell} {Order} if (soldOut) return 201; return 200;")]
+    [TestCase($"{Sell} {Order} t.KeepWrites(); if (soldOut) return 201; return 200;")]
+    [TestCase($"{Sell} {Order} if (soldOut) {{ t.Rollback(); return 409; }} return 200;")]
+    [TestCase($"{Sell} {Order} return soldOut ? 201 : 200;")]
+    [TestCase("""if (!await Till.TrySellAsync(t, "apple")) return 409; return 200;""")]
+    [TestCase($"{TakeUntilEnough} if (wanted > 0) {{ t.Rollback(); return 409; }} return 200;")]
     [TestCase($"{Sell} if (soldOut) {{ {Order} return 201; }} else {{ t.Delete(\"order\"); return 200; }}")]
     [TestCase($"{Sell} if (soldOut) throw new Exception(); {Order} return 200;")]
     [TestCase($"foreach (string line in lines) {{ if (line == \"pear\") {{ {Sell} return 200; }} }} return 404;")]
@@ -96,11 +96,42 @@ internal sealed class EarlyReturnTests
         );
     }
 
+    [TestCase(
+        "foreach (string line in lines) { int left = await t.GetAsync<int>(line); if (left == 0) { return 409; } t.Put(line, left - 1); } return 200;"
+    )]
+    [TestCase(
+        "for (int i = 0; i < 2; i++) { if (await t.UpdateAsync<int>(lines[i], n => n - 1) < 0) return 409; } return 200;"
+    )]
+    public async Task If_a_return_in_a_loop_keeps_its_writes_the_last_return_may_be_the_failure(string function)
+    {
+        Source wrong = Commit(function);
+        Source kept = (await wrong.OffersAsync(Rule))[1];
+
+        Assert.That(await wrong.FixAndRunAsync(Rule), Is.EqualTo("409 with 5 apples"));
+        Assert.That(await kept.FixAndRunAsync(Rule, offer: 1), Is.EqualTo("409 with 4 apples"));
+    }
+
+    [TestCase($"{Sell} if (soldOut) {{ ROLLBACK return 409; }} return 200;")]
+    [TestCase($"{Sell} if (!soldOut) return 200; ROLLBACK return 409;")]
+    [TestCase($"{Sell} {Order} switch (lines.Length) {{ case 2: ROLLBACK return 409; default: return 200; }}")]
+    [TestCase(
+        $"bool ok = true; {EachLine} {{ ok = false; continue; }} {SellLine} }} if (!ok) {{ ROLLBACK return 409; }} return 200;"
+    )]
+    public async Task A_choice_of_the_result_after_the_last_write_must_say_which_one_is_the_failure(string function)
+    {
+        Source wrong = Commit(function.Replace("ROLLBACK", "", StringComparison.Ordinal));
+        Source right = Commit(function.Replace("ROLLBACK", "t.Rollback();", StringComparison.Ordinal));
+
+        Assert.That((await wrong.ErrorsAsync()).Select(one => one.Id), Is.EqualTo([Rule, Rule]));
+        Assert.That(await right.ErrorsAsync(), Is.Empty);
+        Assert.That(await right.RunAsync(), Is.EqualTo("409 with 5 apples"));
+    }
+
     [Test]
     public async Task A_break_that_reports_to_a_variable_outside_the_function_is_fixed_too()
     {
         Source wrong = Stock.Run(
-            $"int status = 200; await store.CommitAsync(async t => {{ {EachLine} {{ status = 409; break; }} {SellLine} }} }});",
+            $"int status = 200; await store.CommitAsync(async t => {{ status = 200; {EachLine} {{ status = 409; break; }} {SellLine} }} }});",
             """$"{status} with {await store.GetAsync<int>("apple")} apples" """
         );
 

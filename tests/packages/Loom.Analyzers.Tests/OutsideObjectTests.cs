@@ -90,7 +90,10 @@ internal sealed class OutsideObjectTests
     [TestCase("Shelf shelf = new();", $"""shelf.Count = await t.GetAsync<int>("apple") - 1; {Put}""")]
     [TestCase("Shelf shelf = new();", $"""shelf.Count = 0; foreach (string line in lines) shelf.Count += 2; {Put}""")]
     [TestCase("Shelf shelf = new() { Count = 4 };", $"""shelf.Notes.Clear(); shelf.Notes.Add("new"); {Put}""")]
-    [TestCase("Shelf shelf = new() { Count = 4 }; int runs = 0;", $"""runs++; t.Put("runs", runs); {Put}""")]
+    [TestCase(
+        "Shelf shelf = new() { Count = 4 }; int runs = 0;",
+        $"""Interlocked.Increment(ref runs); t.Put("runs", runs); {Put}"""
+    )]
     [TestCase(Read, """t.Put(shelves, "apple", new Shelf { Count = shelf.Count - 1 });""")]
     [TestCase("Shelf model = new() { Count = 5 };", $"Shelf shelf = model.Copy(); shelf.Count--; {Put}")]
     [TestCase(

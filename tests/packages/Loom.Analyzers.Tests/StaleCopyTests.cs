@@ -11,6 +11,7 @@ internal sealed class StaleCopyTests
     private const string All = "List<Item> all = await items.ToListAsync();";
     private const string LoadStep =
         """Shelf shelf = await job.StepAsync("load", async ct => (await shelves.GetAsync("apple", ct))!);""";
+    private const string PutEach = "foreach (Item one in sold) await items.PutAsync(one.Id, one);";
     private const string Sold = "item with { Count = item.Count - 1 }";
     private const string Put = $"""await items.PutAsync("apple", {Sold});""";
 
@@ -81,6 +82,18 @@ internal sealed class StaleCopyTests
     [TestCase(
         $$"""async Task RunAsync(WorkflowContext job) { {{LoadStep}} await job.StepAsync("save", shelf, (input, _) => SaveAsync(input)); } Task SaveAsync(Shelf one) => shelves.PutAsync("apple", one);"""
     )]
+    [TestCase($"{All} Item[] sold = [.. all.Select(item => {Sold})]; {PutEach}")]
+    [TestCase($"{All} var sold = from item in all select {Sold}; {PutEach}")]
+    [TestCase($"""{Read} await items.UpdateAsync("apple", _ => {Sold});""")]
+    [TestCase(
+        """Shelf shelf = await shelves.GetAsync("pear") ?? new(); shelf.Count++; await shelves.PutAsync("pear", shelf);"""
+    )]
+    [TestCase(
+        """Shelf? shelf = await shelves.GetAsync("pear"); shelf ??= new(); shelf.Count++; await shelves.PutAsync("pear", shelf);"""
+    )]
+    [TestCase(
+        """async Task RunAsync(WorkflowContext job, string key) { Shelf? shelf = await job.StepAsync("load", key, (id, ct) => shelves.GetAsync(id, ct)); await job.StepAsync("save", shelf!, async (input, _) => job.CommitWithStep(t => t.Put(shelves, key, input))); }"""
+    )]
     public async Task Where_no_fix_is_safe_the_error_points_to_UpdateAsync(string code)
     {
         Source wrong = Stock.Run(code);
@@ -103,7 +116,7 @@ internal sealed class StaleCopyTests
         $$"""{{Read}} await store.CommitAsync(async t => { if (await t.GetAsync(items, "apple") == item) t.Put(items, "apple", {{Sold}}); });"""
     )]
     [TestCase(
-        """var shown = (await items.GetRecordAsync("apple"))!; await items.PutIfUnchangedAsync("apple", shown.Value with { Count = 4 }, shown.Revision);"""
+        """var shown = (await items.GetRecordAsync("apple"))!; _ = await items.PutIfUnchangedAsync("apple", shown.Value with { Count = 4 }, shown.Revision);"""
     )]
     [TestCase(
         $"""await using LockHandle hold = await new LoomLock(store, "l").AcquireAsync(); {Read} await items.WithFence(hold.Fenced).PutAsync("apple", {Sold});"""
@@ -115,6 +128,28 @@ internal sealed class StaleCopyTests
     [TestCase(
         $$"""async Task RunAsync(WorkflowContext job) { {{LoadStep}} await job.StepAsync("copy", ct => shelves.PutAsync("pear", shelf, ct)); }"""
     )]
+    [TestCase(
+        """Shelf? shelf = await shelves.GetAsync("pear"); if (shelf is null) { shelf = new(); await shelves.PutAsync("pear", shelf); }"""
+    )]
+    [TestCase(
+        """await store.CommitAsync(async t => { Shelf shelf = await t.GetAsync(shelves, "pear") ?? new(); shelf.Count++; t.Put(shelves, "pear", shelf); });"""
+    )]
     public async Task A_copy_that_undoes_no_change_compiles(string code) =>
         Assert.That(await Stock.Run(code).ErrorsAsync(), Is.Empty);
+
+    [Test]
+    public async Task A_conditional_put_must_look_at_its_result()
+    {
+        const string Start =
+            """var shown = (await items.GetRecordAsync("apple"))!; await items.DeleteAsync("apple");""";
+        const string Try = """await items.PutIfUnchangedAsync("apple", shown.Value.Sold(), shown.Revision)""";
+        Source right = Stock.Run($"{Start} if ({Try} is null) return 409;");
+
+        Assert.That(
+            (await Stock.Run($"{Start} {Try};").ErrorsAsync()).Select(one => one.Id),
+            Is.EqualTo(["LOOMTXN008"])
+        );
+        Assert.That(await right.ErrorsAsync(), Is.Empty);
+        Assert.That(await right.RunAsync(), Is.EqualTo(409));
+    }
 }
