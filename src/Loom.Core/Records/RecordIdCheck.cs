@@ -22,13 +22,17 @@ internal static class RecordIdCheck<TKey, TValue>
     private static readonly KeyPartFormat? Format =
         Id is not null && CanBeKey(TypeOf(Id)) ? new(TypeOf(Id), isIndexed: false) : null;
 
-    // The value for which EF Core would generate an id. It generates none for an enum or a time.
-    private static readonly object? Unset =
+    // EF Core generates no id for an enum or a time, so their zero is a real key.
+    private static readonly bool CanBeUnset =
         Id is not null
         && !TypeOf(Id).IsEnum
-        && (Format?.Form ?? KeyPart.FormOf(TypeOf(Id), isIndexed: false)) is KeyForms.Integer or KeyForms.Guid
-            ? TypeFacts.ZeroOf(Id.Field.FieldType)
-            : null;
+        && (
+            Format is null
+                ? KeyType == typeof(string)
+                : Format.Form is KeyForms.Integer or KeyForms.Guid or KeyForms.String
+        );
+
+    private static readonly object? Zero = Id is null ? null : TypeFacts.ZeroOf(TypeOf(Id));
 
     /// <param name="map">The name of the map.</param>
     /// <param name="id">The record's key, as it is stored.</param>
@@ -55,10 +59,10 @@ internal static class RecordIdCheck<TKey, TValue>
     /// Rejects a put that reads nothing, if its record has an id for which EF Core would generate one. An insert and a load need
     /// no such check, because they fail at the second record with that key.
     /// </summary>
-    /// <exception cref="ArgumentException">The id is 0, or an empty GUID.</exception>
+    /// <exception cref="ArgumentException">The id is 0, null or empty.</exception>
     public static void RequireSet(string map, string id, TValue value)
     {
-        if (Unset is not null && (Format is not null || IsTextOfUnset(id)) && Unset.Equals(Id!.Field.GetValue(value)))
+        if (CanBeUnset && (Format is not null || EndsWithUnset(id)) && IsUnset(Id!.Field.GetValue(value)))
         {
             throw new ArgumentException(
                 $"{TypeFacts.NameOf(typeof(TValue))}.{Id.Name} is not set. A map generates no ids, so each such put into the map '{map}' would replace the last. Nothing was applied. Set {Id.Name} first, for example from NextIdAsync. If 0 or an empty id is a real key here, call InsertAsync or UpdateAsync, or create the map with new LoomMapOptions {{ KeyIsId = false }}.",
@@ -72,9 +76,11 @@ internal static class RecordIdCheck<TKey, TValue>
 
     private static ReadOnlySpan<char> LastPartOf(string id) => id.AsSpan(id.LastIndexOf(KeyFormat.Separator) + 1);
 
-    /// <summary>Recognizes the key of <c>PutAsync(record.Id.ToString(), record)</c> for an id that is not set.</summary>
-    private static bool IsTextOfUnset(string id) =>
-        KeyType == typeof(string) && LastPartOf(id) is [_, ..] text && !text.ContainsAnyExcept('0', '-');
+    private static bool IsUnset(object? own) => own is null or "" || own.Equals(Zero);
+
+    /// <summary>Recognizes a text key that was made from an id that is not set, such as <c>0</c> or <c>order-0</c>.</summary>
+    private static bool EndsWithUnset(string id) =>
+        LastPartOf(id).TrimEnd('0') is not [.., char last] || !char.IsLetterOrDigit(last);
 
     /// <summary>An <c>int</c> can be the id under a key that is a <c>long</c>, or that wraps one.</summary>
     private static bool CanBeKey(Type id) =>

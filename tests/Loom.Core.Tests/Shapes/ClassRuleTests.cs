@@ -84,6 +84,8 @@ public sealed partial class ClassRuleTests
             () =>
                 new LoomMap<int, Category>(store, "packed", LoomSerializer.MessagePack<Category>()).PutAsync(1, unset),
             () => store.Map<string, Category>("by text").PutAsync($"{unset.Id}", unset),
+            () => store.Map<string, Category>("by text").PutAsync($"category-{unset.Id}", unset),
+            () => store.Map<string, Label>("labels").PutAsync("", new("", "a")),
             () => store.Map<string, Ticket>("tickets").PutAsync(Guid.Empty.ToString(), new(Guid.Empty, "a")),
         ];
         foreach (Func<Task> write in writes)
@@ -97,6 +99,7 @@ public sealed partial class ClassRuleTests
             unset
         );
         await store.Map<string, Category>("by name").PutAsync("b", unset);
+        await store.Map<string, Category>("by name").PutAsync("top-10", unset);
         await store.Map<(string, int), Category>("tenants").PutAsync(("acme", 3), new(3, "c"));
     }
 
@@ -180,6 +183,8 @@ public sealed partial class ClassRuleTests
     public sealed record Holder<T>(T Held);
 
     public sealed record Category(int Id, string Name);
+
+    public sealed record Label(string Id, string Text);
 
     public sealed record Ticket(Guid Id, string Title);
 
