@@ -121,11 +121,8 @@ public partial class LoomQuery<TKey, TValue>
     [Obsolete(UpdateErrors.NoName, error: true)]
     [EditorBrowsable(EditorBrowsableState.Never)]
     [OverloadResolutionPriority(-1)]
-    public Task<long> UpdateInStepsAsync(
-        Func<TValue, TValue> update,
-        IProgress<long>? progress = null,
-        CancellationToken cancellationToken = default
-    ) => throw new NotSupportedException(UpdateErrors.NoName);
+    public Task<long> UpdateInStepsAsync(Func<TValue, TValue> update, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException(UpdateErrors.NoName);
 
     /// <summary>Gives a call without a name a compile error that explains the choice.</summary>
     /// <exception cref="NotSupportedException">Always.</exception>
@@ -134,7 +131,6 @@ public partial class LoomQuery<TKey, TValue>
     [OverloadResolutionPriority(-2)]
     public Task<long> UpdateInStepsAsync(
         Func<TKey, TValue, TValue> update,
-        IProgress<long>? progress = null,
         CancellationToken cancellationToken = default
     ) => throw new NotSupportedException(UpdateErrors.NoName);
 
@@ -143,9 +139,6 @@ public partial class LoomQuery<TKey, TValue>
     [Obsolete(UpdateErrors.NoName, error: true)]
     [EditorBrowsable(EditorBrowsableState.Never)]
     [OverloadResolutionPriority(-2)]
-    public Task<long> UpdateInStepsAsync(
-        Action<TValue> update,
-        IProgress<long>? progress = null,
-        CancellationToken cancellationToken = default
-    ) => throw new NotSupportedException(UpdateErrors.NoName);
+    public Task<long> UpdateInStepsAsync(Action<TValue> update, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException(UpdateErrors.NoName);
 }
