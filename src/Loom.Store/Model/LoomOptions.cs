@@ -513,7 +513,7 @@ public sealed class LoomOptions
             JoinOnly = JoinOnly,
             FormsWithStandbys = FormsWithStandbys,
             Seeds = Seeds,
-            Login = User.Length > 0 ? new Raft.Model.PeerLogin(User, Password) : null,
+            Login = string.IsNullOrEmpty(User) ? null : new Raft.Model.PeerLogin(User, Password ?? ""),
             ClusterToken = ClusterToken,
             ListenPeerUrls = ListenPeerUrls,
             PeerTls = PeerTls,
