@@ -19,6 +19,9 @@ internal sealed class KeptDefaults(IEnumerable<(int Version, KeptDefault Default
 
     public bool IsEmpty => defaults.Count == 0;
 
+    /// <summary>The number of members whose stored default is not that of their class.</summary>
+    public int DifferingCount => defaults.Values.Count(one => one.Differs);
+
     /// <summary>Returns whether a member with this stored name has another default than a term would give it.</summary>
     public bool Differs(string name) => defaults.Values.Any(one => one.Differs && one.Member.Name == name);
 
@@ -28,7 +31,7 @@ internal sealed class KeptDefaults(IEnumerable<(int Version, KeptDefault Default
     /// <param name="json">The record, without its version.</param>
     public ReadOnlyMemory<byte> Fill(int version, JsonMemberNames? root, ReadOnlyMemory<byte> json)
     {
-        if (root is null || !LacksAny(version, root, json))
+        if (root is null || HasAllMarkers(json.Span) || !LacksAny(version, root, json))
         {
             return json;
         }
@@ -36,6 +39,19 @@ internal sealed class KeptDefaults(IEnumerable<(int Version, KeptDefault Default
         JsonNode record = root.Parse(json.Span)!;
         Fill(version, root, record);
         return root.Write(record);
+    }
+
+    private bool HasAllMarkers(ReadOnlySpan<byte> json)
+    {
+        foreach (KeptDefault kept in defaults.Values)
+        {
+            if (kept.Marker is null || json.IndexOf(kept.Marker) < 0)
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private bool LacksAny(int version, JsonMemberNames root, ReadOnlyMemory<byte> json)

@@ -1,6 +1,3 @@
-using Loom.Core.Model;
-using Loom.Core.Transactions;
-
 namespace Loom.Core.Records;
 
 /// <summary>The put of a typed value under a plain key. It serializes the value at once, so the caller may change it afterwards.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Loom.Core.Model;
 using Loom.Core.Shapes;
 using Loom.Core.Transactions;
@@ -21,10 +22,17 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
     private volatile Result? last;
     private volatile SeenShape? seen;
     private volatile KeptDefaults defaults = KeptDefaults.None;
+    private long defaultsChangedAt;
     private Task? recording;
 
     /// <summary>The defaults that a read must take from the stored shape. They are known once a comparison has allowed that read.</summary>
     public KeptDefaults Defaults => defaults;
+
+    /// <summary>The <see cref="Stopwatch"/> timestamp at which a comparison has last replaced a default of the classes, or 0.</summary>
+    public long DefaultsChangedAt => Volatile.Read(ref defaultsChangedAt);
+
+    /// <summary>Whether the stored shape includes the classes, so that no later class can turn out not to fit them.</summary>
+    public bool IsSettled => last is { Until: null };
 
     /// <summary>What this process has last seen of the stored shape, or null if it has not looked yet.</summary>
     public SeenShape? Seen => seen;
@@ -234,7 +242,12 @@ internal sealed class ShapeCheck(string map, MapClasses classes)
         if (stored is not null)
         {
             ShapeErrors.ThrowIfAny(classes.RefusalsBy(stored, map, writes: use == ShapeUse.Write));
+            int differing = defaults.DifferingCount;
             defaults = classes.DefaultsIn(stored);
+            if (defaults.DifferingCount > differing)
+            {
+                Volatile.Write(ref defaultsChangedAt, Stopwatch.GetTimestamp());
+            }
         }
 
         // A table's shape includes no class, so its model may change at any time.

@@ -30,6 +30,9 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
     /// <inheritdoc cref="ShapeCheck.Defaults"/>
     public KeptDefaults Defaults => last?.Item2.Defaults ?? KeptDefaults.None;
 
+    /// <inheritdoc cref="ShapeCheck.DefaultsChangedAt"/>
+    public long DefaultsChangedAt => last?.Item2.DefaultsChangedAt ?? 0;
+
     /// <summary>Returns the shape of the map object's own classes.</summary>
     public MapShape Describe() => describe().ToShape();
 
@@ -93,6 +96,15 @@ internal sealed class ShapeGuard(string map, Func<MapClasses> describe, bool isE
 
         return Task.CompletedTask;
     }
+
+    /// <summary>
+    /// Checks before a transaction deletes records that it may have read. A class that is not in the shape is compared anew,
+    /// because it could have misread the record of a class that has joined the shape since its last check.
+    /// </summary>
+    public Task CheckDeleteAsync(ILoomStore store, CancellationToken ct) =>
+        isEnabled && !CheckOf(store).IsSettled
+            ? CheckOf(store).CompareAsync(store, ShapeUse.UseKeys, ReadConsistency.Local, ct)
+            : Task.CompletedTask;
 
     /// <summary>Checks as <see cref="CheckReadAsync"/> does, but against the newest shape, whatever an earlier check has found.</summary>
     public Task RecheckAsync(ILoomStore store, CancellationToken ct) =>

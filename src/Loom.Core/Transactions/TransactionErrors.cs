@@ -80,7 +80,7 @@ internal static class TransactionErrors
 
     public static InvalidOperationException ChangedAndNotPut(KeyRange key, string member, bool wasPut) =>
         new(
-            $"The function of a transaction changed {member} of {Show(key)} {(wasPut ? "after its last put" : "and did not put it")}, so the change would be lost. Nothing was applied. Call t.Put after the last change. To discard a change, make it on a copy, or call t.Rollback() to discard all writes. If the member is only a cache, mark it with [JsonIgnore]."
+            $"The function of a transaction changed {member} of {Show(key)} {(wasPut ? "after its last put" : "and did not put it")}, so the change would be lost. Nothing was applied. Call t.Put after the last change. To discard a change or to store it under another key, make it on a copy. Or call t.Rollback() to discard all writes. If the member is only a cache, mark it with [JsonIgnore]."
         );
 
     public static InvalidOperationException ChangedAfterReplacement(KeyRange key, string member) =>

@@ -41,6 +41,56 @@ internal sealed partial class StoredDefaultTests
     }
 
     [Test]
+    public async Task An_older_record_keeps_its_default_in_a_process_that_runs_into_the_next_year()
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Named>("m").PutAsync(1, new("old"));
+        LoomMap<int, ByCalendar> map = store.Map<int, ByCalendar>("m");
+        await map.PutAsync(2, new());
+
+        ByCalendar.YearsPassed.Value = 1;
+        await map.PutAsync(3, new());
+
+        Assert.That((await map.ToListAsync()).Select(one => one.Year), Is.EqualTo([2027, 2027, 2028]));
+        Assert.That(await map.CountAsync(one => one.Year == 2027), Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_class_that_has_just_read_takes_the_default_of_another_before_it_writes([Values] bool deletes)
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Named>("m").PutAsync(1, new("old"));
+        LoomMap<int, NextYear> late = store.Map<int, NextYear>("m");
+        await late.GetAsync(1);
+        await store.Map<int, ThisYear>("m").PutAsync(2, new());
+
+        await (
+            deletes ? late.Where(one => one.Year == 2028).ExecuteDeleteAsync() : (Task)late.UpdateAsync(1, one => one)
+        );
+
+        Assert.That((await store.Map<int, ThisYear>("m").GetAsync(1))?.Year, Is.EqualTo(2027));
+    }
+
+    [Test]
+    public async Task A_class_that_has_just_read_deletes_no_record_that_it_misreads([Range(0, 2)] int way)
+    {
+        ILoomStore store = SuiteStore.Open();
+        await store.Map<int, Named>("m").PutAsync(1, new("old"));
+        LoomMap<int, Renamed> late = store.Map<int, Renamed>("m");
+        await late.GetAsync(1);
+        await store.Map<int, ThisYear>("m").PutAsync(2, new());
+        Func<Task>[] deletes =
+        [
+            () => late.Where(one => one.Since == 0).ExecuteDeleteAsync(),
+            () => late.Where(one => one.Since == 0).DeleteInStepsAsync(),
+            () => late.UpdateAsync(2, one => one!.Since == 0 ? null : one),
+        ];
+
+        await Assert.ThatAsync(() => deletes[way](), IsRefused("Year"));
+        Assert.That(await store.Map<int, ThisYear>("m").CountAsync(), Is.EqualTo(2));
+    }
+
+    [Test]
     public async Task The_stored_default_also_counts_inside_a_list_and_in_an_older_version()
     {
         ILoomStore store = SuiteStore.Open();
@@ -191,6 +241,17 @@ internal sealed partial class StoredDefaultTests
 
         public int Year { get; set; } = 2028;
     }
+
+    private sealed class ByCalendar
+    {
+        public static readonly AsyncLocal<int> YearsPassed = new();
+
+        public string Name { get; set; } = "";
+
+        public int Year { get; set; } = 2027 + YearsPassed.Value;
+    }
+
+    private sealed record Renamed(string Name, int Since);
 
     private sealed record Declared(string Name, [property: DefaultValue(2027)] int Year = 2028);
 

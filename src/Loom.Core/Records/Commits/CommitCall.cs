@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using Loom.Core.Model;
 using Loom.Core.Runtime;
@@ -30,6 +31,7 @@ internal sealed class CommitCall : IDisposable
     private readonly CommitTrace trace = new();
 
     // Whether this replica is known to have applied all writes that were acknowledged before the call.
+    private long runBeganAt;
     private bool isFresh;
 
     // Whether the next run is the one that a test store discards.
@@ -66,6 +68,7 @@ internal sealed class CommitCall : IDisposable
             IsRehearsal = isRehearsal,
         };
         isRehearsal = false;
+        runBeganAt = Stopwatch.GetTimestamp();
         trace.BeginRun();
         if (await TryBuildAsync(reads).ConfigureAwait(false) is not { } commit || reads.IsRehearsal)
         {
@@ -226,7 +229,11 @@ internal sealed class CommitCall : IDisposable
         int losses = call.Losses;
         try
         {
-            await CheckShapesAsync(commit, transaction).ConfigureAwait(false);
+            if (!await CheckShapesAsync(commit, transaction).ConfigureAwait(false))
+            {
+                return null;
+            }
+
             if (commit.Leases is { } leases)
             {
                 transaction = await leases
@@ -261,7 +268,8 @@ internal sealed class CommitCall : IDisposable
     }
 
     /// <summary>Checks the classes of the maps that a commit writes. Only a put adds its class to the map's shape (rule X8).</summary>
-    private async ValueTask CheckShapesAsync(Commit commit, Transaction transaction)
+    /// <returns>False if the function must run again, because it may have read records with defaults that the shape has replaced.</returns>
+    private async ValueTask<bool> CheckShapesAsync(Commit commit, Transaction transaction)
     {
         foreach (MapIndexes map in commit.Maps)
         {
@@ -269,13 +277,20 @@ internal sealed class CommitCall : IDisposable
             {
                 await CheckShapeAsync(map, transaction).ConfigureAwait(false);
             }
+
+            if (map.Shape.DefaultsChangedAt > runBeganAt)
+            {
+                return false;
+            }
         }
+
+        return true;
     }
 
     private Task CheckShapeAsync(MapIndexes map, Transaction transaction) =>
         transaction.Puts().Exists(put => map.Keys.Records.Contains(put.Key.Span))
             ? map.Shape.CheckWriteAsync(Store, call.Loop.PauseBeforeRegrant, call.Token)
-            : map.Shape.CheckReadAsync(Store, hasRecord: false, call.Token);
+            : map.Shape.CheckDeleteAsync(Store, call.Token);
 
     /// <summary>
     /// Handles a commit that another writer has made fail. It throws if the transaction has used up its timeout and its

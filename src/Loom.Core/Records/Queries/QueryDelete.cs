@@ -108,6 +108,7 @@ internal sealed class QueryDelete<TKey, TValue>
     /// <summary>Deletes records unless they change meanwhile. Other records may, so the step conflicts with no insert.</summary>
     private int DeleteEach(LoomTransaction t, KeyValue[] records)
     {
+        t.NoteWrite(map.Indexes);
         foreach (KeyValue record in records)
         {
             t.Reads.Protect(record);
@@ -130,8 +131,11 @@ internal sealed class QueryDelete<TKey, TValue>
     /// Adds the delete to a transaction as a planned write. So it keeps its position among the other writes, and counts
     /// even if it is not awaited.
     /// </summary>
-    private ValueTask<long> AddAsync(LoomTransaction t, StoreQuery query, CancellationToken ct) =>
-        t.Reads.PlanAsync(at => PlanAsync(model.Source with { Reader = t.Reader with { At = at } }, query, ct));
+    private ValueTask<long> AddAsync(LoomTransaction t, StoreQuery query, CancellationToken ct)
+    {
+        t.NoteWrite(map.Indexes);
+        return t.Reads.PlanAsync(at => PlanAsync(model.Source with { Reader = t.Reader with { At = at } }, query, ct));
+    }
 
     private async ValueTask<(Operation, long)> PlanAsync(QuerySource source, StoreQuery query, CancellationToken ct)
     {
