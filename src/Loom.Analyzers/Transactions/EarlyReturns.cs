@@ -74,14 +74,15 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
         }
 
         IReturnOperation[] committing = [.. exits.Where(one => one.ReturnedValue is not null && !RollsBack(one))];
+        IOperation[] rollbacks = [.. function.PartsOfBody().Where(one => IsTransactionCall(one, "Rollback"))];
         IEnumerable<IGrouping<IReturnOperation, IInvocationOperation>> choices =
             from write in writes
             let later = committing.Where(LaterCode.After(write).Contains).ToArray()
             from first in later
             where first.AncestorsInFunction().Any(one => one is IConditionalOperation or ISwitchOperation)
-            where !ReportsFailureOf(write, first)
+            where !ReportsFailureOf(write, first) && !rollbacks.Any(one => LaterCode.After(one).Contains(first))
             from second in later
-            where second.EndsAfter(first) && !HaveSameResult(first, second)
+            where second.EndsAfter(first) && !HaveSameResult(first, second) && !(IsSuccess(first) && IsSuccess(second))
             where !writes.Any(other => other.EndsAfter(write) && second.EndsAfter(other))
             from exit in new[] { first, second }
             where !IsDecided(exit)
@@ -206,6 +207,12 @@ internal sealed class EarlyReturns(ProjectSource source, TransactionCode code)
 
     private static bool HaveSameResult(IReturnOperation one, IReturnOperation other) =>
         one.ReturnedValue is { } left && other.ReturnedValue is { } right && Expression.AreEqual(new(left), new(right));
+
+    /// <summary>Recognizes the results of ASP.NET Core that have a status of success.</summary>
+    private static bool IsSuccess(IReturnOperation exit) =>
+        exit.ReturnedValue?.Unwrapped() is IInvocationOperation { TargetMethod: var method }
+        && method.Name is "Ok" or "NoContent" or "Created" or "CreatedAtAction" or "CreatedAtRoute" or "Accepted"
+        && WorkflowApi.NameOf(method.ContainingType).StartsWith("Microsoft.AspNetCore.", StringComparison.Ordinal);
 
     private bool RollsBack(IReturnOperation exit) =>
         CallsBefore(exit).SelectMany(code.Reach).Any(call => IsTransactionCall(call, "Rollback"));

@@ -35,7 +35,21 @@ internal static class KeptState
 
         if (write is IInvocationOperation or IMethodReferenceOperation || SymbolOf(target) is null)
         {
-            return OutsideObjects.Accumulates(write) && !OutsideObjects.IsReplacedBefore(target, function);
+            bool dependsOnEarlierRun =
+                write is IInvocationOperation { TargetMethod.Name: not ("Clear" or "Sort") }
+                || OutsideObjects.Accumulates(write);
+            return dependsOnEarlierRun && !OutsideObjects.IsReplacedBefore(target, function);
+        }
+
+        // In `id ??= await store.NextIdAsync(…)`, each run is meant to use the value of the first.
+        if (
+            write is ICoalesceAssignmentOperation once
+            && write.Statement().Parent?.Parent == function
+            && write.Parent is IExpressionStatementOperation { Parent: IBlockOperation }
+            && !once.Value.DescendantsAndSelf().Any(part => DependsOnRun(part, function))
+        )
+        {
+            return false;
         }
 
         IEnumerable<IOperation> reads = function
@@ -46,6 +60,11 @@ internal static class KeptState
             .Where(exit => exit is IReturnOperation && !Sets(exit, variable));
         return !reads.Concat(exits).All(place => IsSetBefore(place, variable, function));
     }
+
+    private static bool DependsOnRun(IOperation part, IOperation function) =>
+        StoreApi.IsQuery(part.Type)
+        || (part is IInvocationOperation call && StoreApi.IsReadOfKey(call))
+        || (SymbolOf(part) is { } variable && IsDeclaredIn(variable, function));
 
     private static bool IsSetBy(IOperation write, IOperation use) =>
         write is ISimpleAssignmentOperation or IArgumentOperation { Parameter.RefKind: RefKind.Out }

@@ -48,7 +48,7 @@ internal static class TransactionRules
     public static readonly DiagnosticDescriptor KeptState = Error(
         7,
         "A transaction keeps state between its runs",
-        "'{0}' is declared outside the function, which runs again after a conflict. That run would find what the failed one has left in it. Declare it inside the function, and return what the caller needs. Or reset it in the function's first line."
+        "'{0}' is declared outside the function, which runs again after a conflict. That run would find what the failed one has left in it. Change only a copy of it inside the function. Return the new value from the function, and assign it to '{0}' after the call."
     );
 
     public static readonly DiagnosticDescriptor IgnoredConflict = Error(

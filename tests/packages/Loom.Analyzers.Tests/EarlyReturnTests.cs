@@ -50,6 +50,7 @@ internal sealed class EarlyReturnTests
     [TestCase($"{Sell} if (soldOut) {{ {Order} }} return 200;")]
     [TestCase($"{Sell} {Order} t.KeepWrites(); if (soldOut) return 201; return 200;")]
     [TestCase($"{Sell} {Order} if (soldOut) {{ t.Rollback(); return 409; }} return 200;")]
+    [TestCase($"{Sell} if (soldOut) t.Rollback(); if (soldOut) return 409; return 200;")]
     [TestCase($"{Sell} {Order} return soldOut ? 201 : 200;")]
     [TestCase("""if (!await Till.TrySellAsync(t, "apple")) return 409; return 200;""")]
     [TestCase($"{TakeUntilEnough} if (wanted > 0) {{ t.Rollback(); return 409; }} return 200;")]
@@ -125,6 +126,22 @@ internal sealed class EarlyReturnTests
         Assert.That((await wrong.ErrorsAsync()).Select(one => one.Id), Is.EqualTo([Rule, Rule]));
         Assert.That(await right.ErrorsAsync(), Is.Empty);
         Assert.That(await right.RunAsync(), Is.EqualTo("409 with 5 apples"));
+    }
+
+    [TestCase("Created", 0)]
+    [TestCase("Conflict", 2)]
+    public async Task A_choice_among_HTTP_results_compiles_if_all_are_successes(string first, int errors)
+    {
+        const string Results = """
+            namespace Microsoft.AspNetCore.Http
+            {
+                static class Results { public static int Ok() => 200; public static int Created() => 201; public static int Conflict() => 409; }
+            }
+            """;
+        const string Type = "Microsoft.AspNetCore.Http.Results";
+        Source source = Commit($"{Sell} if (soldOut) return {Type}.{first}(); return {Type}.Ok();", Results);
+
+        Assert.That(await source.ErrorsAsync(), Has.Length.EqualTo(errors));
     }
 
     [Test]

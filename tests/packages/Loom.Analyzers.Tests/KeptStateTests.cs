@@ -17,6 +17,8 @@ internal sealed class KeptStateTests
     [TestCase("int wanted = 7;", "wanted -= 5;", "wanted", 2)]
     [TestCase("int sold = 0;", "foreach (string line in lines) sold++;", "sold", 2)]
     [TestCase("List<string> events = [];", """events.Add("sold");""", "events.Count", 1)]
+    [TestCase("HashSet<bool> seen = [];", "seen.Add(isFree);", "seen.Count", 1)]
+    [TestCase("bool? result = null;", "result ??= isFree;", "result", false)]
     [TestCase("Shelf totals = new();", "totals.Count += 3;", "totals.Count", 3)]
     public async Task After_the_fix_only_the_last_run_counts(
         string before,
@@ -59,6 +61,7 @@ internal sealed class KeptStateTests
     [TestCase("bool result = true;", """(result, _) = (await t.GetAsync<int>("other") == 0, 1);""")]
     [TestCase("bool result = true;", """bool.TryParse($"{isFree}", out result);""")]
     [TestCase("bool result = true;", """await t.UpdateAsync<int>("pear", n => { result = isFree; return n; });""")]
+    [TestCase("bool result = false; Guid? id = null;", "id ??= Guid.NewGuid();")]
     [TestCase("bool result = false; int runs = 0;", "Interlocked.Increment(ref runs);")]
     [TestCase("bool result = false; List<int> all = [];", "all.Clear(); all.Add(1);")]
     public async Task A_variable_that_each_run_sets_anew_compiles(string before, string function)
