@@ -132,10 +132,18 @@ public sealed class LoomOptions
     /// The user as whom an observer logs in. While authentication is enabled, an observer needs a user with the role
     /// root, or a certificate that the members check (<see cref="PeerTls"/>). Default "": no login.
     /// </summary>
-    public string User { get; set; } = "";
+    public string User
+    {
+        get;
+        set => field = value ?? "";
+    } = "";
 
     /// <summary>The password of <see cref="User"/>. It is encrypted only if the seeds use https. Default "".</summary>
-    public string Password { get; set; } = "";
+    public string Password
+    {
+        get;
+        set => field = value ?? "";
+    } = "";
 
     /// <summary>
     /// A text that all members of one cluster share. Members with different tokens refuse each other, so that two
@@ -513,7 +521,7 @@ public sealed class LoomOptions
             JoinOnly = JoinOnly,
             FormsWithStandbys = FormsWithStandbys,
             Seeds = Seeds,
-            Login = string.IsNullOrEmpty(User) ? null : new Raft.Model.PeerLogin(User, Password ?? ""),
+            Login = User.Length > 0 ? new Raft.Model.PeerLogin(User, Password) : null,
             ClusterToken = ClusterToken,
             ListenPeerUrls = ListenPeerUrls,
             PeerTls = PeerTls,

@@ -24,6 +24,10 @@ internal sealed class LoomOptionsTests
         Assert.That(differences, Is.Empty, string.Join('\n', differences));
     }
 
+    [Test]
+    public void A_login_that_the_configuration_lacks_counts_as_none() =>
+        Assert.That(new LoomOptions { User = null!, Password = null! }.Errors(), Is.Empty);
+
     /// <summary>Method: each setter gets a value that is not the default, and only its own property may change.</summary>
     [Test]
     public void Each_row_gets_and_sets_the_property_of_its_name()
