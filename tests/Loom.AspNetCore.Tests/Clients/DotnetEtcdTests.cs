@@ -173,6 +173,7 @@ internal sealed class DotnetEtcdTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_user_logs_in_and_may_do_what_he_may()
     {
         await using ServedNode node = await ServedNode.StartAsync();

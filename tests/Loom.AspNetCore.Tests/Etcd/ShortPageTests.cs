@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Calls;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using Wire = Loom.Etcd.Protos;
 
 namespace Loom.AspNetCore.Tests.Etcd;
@@ -90,6 +91,7 @@ internal sealed class ShortPageTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_client_of_Loom_gets_what_a_replica_gets(
         [Values(80, Keys, 10_000)] long limit,
         [Values(SortOrder.None, SortOrder.Descend)] SortOrder order

@@ -44,6 +44,7 @@ internal sealed class WaitingCallsTests : IAsyncDisposable
 
     /// <summary>A call that blocked its thread would never return its task, because the opening ends only after that.</summary>
     [TestCaseSource(nameof(Names))]
+    [Category(Tier.Slow)]
     public async Task A_call_of_a_service_outlasts_the_timeout_and_blocks_no_thread(string name)
     {
         Begin(TimeSpan.FromMilliseconds(1));

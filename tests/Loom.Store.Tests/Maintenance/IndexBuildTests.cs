@@ -13,6 +13,7 @@ internal sealed class IndexBuildTests
     private static readonly IndexOperation Define = RawIndexes.OfTags("m", "tags");
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_build_and_a_drop_take_small_steps_and_change_no_record([Values] bool isDefinedAgain)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);

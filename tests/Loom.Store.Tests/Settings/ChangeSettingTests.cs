@@ -93,6 +93,7 @@ public sealed class ChangeSettingTests
     [TestCase("preferred-datacenters", "mars", "No member is in the datacenter mars")]
     [TestCase("placement-goal", "two-datacenters", "keeps placement-goal as it is: all voters stand in one")]
     [TestCase("colour", "red", "no setting 'colour'. Nothing was changed. Its settings are: read-leases,")]
+    [Category(Tier.Slow)]
     public async Task A_wrong_change_says_what_to_do_and_changes_nothing(string name, string value, string text)
     {
         await using LoomStore store = await OpenAsync();

@@ -20,6 +20,7 @@ internal sealed class CallGateTests
 
     [TestCase(null, "user name is empty")]
     [TestCase("gone.1", "invalid auth token")]
+    [Category(Tier.Slow)]
     public async Task A_large_request_without_a_login_is_refused_before_it_has_arrived(string? token, string error)
     {
         await using TestNode node = await StartAsync(SmallPool);
@@ -174,6 +175,7 @@ internal sealed class CallGateTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Watches_use_up_only_the_share_of_their_user_and_give_it_back()
     {
         await using TestNode node = await StartAsync(SmallPool / 4);
