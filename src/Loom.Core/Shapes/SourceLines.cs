@@ -52,7 +52,8 @@ internal static class SourceLines
                 : $"Put a ? behind the type of {name} and give it no initializer, so that it is null in those records. Or let a parameterless constructor, which may be private, give it a constant value";
         }
 
-        if (isOfContext && (property.IsRequired || property.AssociatedParameter is not null))
+        bool isDeclaredRequired = property.IsRequired && !StateMembers.IsDrawn(property);
+        if (isOfContext && (isDeclaredRequired || property.AssociatedParameter is not null))
         {
             // The code of a context passes its own default for each parameter, and for each required property.
             // One that was compiled for .NET 10 or earlier also does that for each init property.
