@@ -31,6 +31,7 @@ internal enum DefaultSource
     "IL2026",
     Justification = "A constructor that was trimmed gives no object a value."
 )]
+[UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Only a program with reflection has a StateResolver.")]
 internal sealed record PropertyDefault(JsonElement? Json, bool IsRequired)
 {
     private static readonly ConditionalWeakTable<JsonPropertyInfo, PropertyDefault> Known = [];
