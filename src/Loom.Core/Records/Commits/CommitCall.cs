@@ -30,8 +30,10 @@ internal sealed class CommitCall : IDisposable
     private readonly CommitRoute route;
     private readonly CommitTrace trace = new();
 
-    // Whether this replica is known to have applied all writes that were acknowledged before the call.
+    // The Stopwatch timestamp at which the function last began to run.
     private long runBeganAt;
+
+    // Whether this replica is known to have applied all writes that were acknowledged before the call.
     private bool isFresh;
 
     // Whether the next run is the one that a test store discards.
