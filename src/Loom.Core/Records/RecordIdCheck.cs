@@ -79,8 +79,7 @@ internal static class RecordIdCheck<TKey, TValue>
     private static bool IsUnset(object? own) => own is null or "" || own.Equals(Zero);
 
     /// <summary>Recognizes a text key that was made from an id that is not set, such as <c>0</c> or <c>order-0</c>.</summary>
-    private static bool EndsWithUnset(string id) =>
-        LastPartOf(id).TrimEnd('0') is not [.., char last] || !char.IsLetterOrDigit(last);
+    private static bool EndsWithUnset(string id) => LastPartOf(id).TrimEnd('0') is [] or [.., '-' or '_' or ':' or '/'];
 
     /// <summary>An <c>int</c> can be the id under a key that is a <c>long</c>, or that wraps one.</summary>
     private static bool CanBeKey(Type id) =>

@@ -100,6 +100,8 @@ public sealed partial class ClassRuleTests
         );
         await store.Map<string, Category>("by name").PutAsync("b", unset);
         await store.Map<string, Category>("by name").PutAsync("top-10", unset);
+        await store.Map<string, Category>("by name").PutAsync("c++", unset);
+        await store.Map<string, Category>("by name").PutAsync("v1.0", unset);
         await store.Map<(string, int), Category>("tenants").PutAsync(("acme", 3), new(3, "c"));
     }
 
