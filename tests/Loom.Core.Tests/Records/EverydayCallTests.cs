@@ -196,6 +196,7 @@ internal sealed class EverydayCallTests
 
     [Test]
     [Category(Tier.Full)]
+    [CountsRuns]
     public async Task A_count_and_a_sum_protect_any_number_of_records(
         [Values("insert", "delete", "update", "none")] string change
     )

@@ -23,6 +23,7 @@ internal sealed class SharedStateTests
         }
 
         List<long> ids = [];
+        long start = store.Time.GetTimestamp();
         for (int request = 0; request < 200; request++)
         {
             ILoomStore view = store.As(LoomIdentity.FromUser("ann"));
@@ -30,7 +31,9 @@ internal sealed class SharedStateTests
             ids.Add(await view.NextIdAsync("ann/ids"));
         }
 
-        Assert.That((await store.Leases.ListAsync()).Ids, Has.Count.EqualTo(1));
+        // A lease serves the puts of one second. The test store's clock stands still, so there the count is exact.
+        int seconds = (int)Math.Ceiling(store.Time.GetElapsedTime(start).TotalSeconds);
+        Assert.That((await store.Leases.ListAsync()).Ids, Has.Count.InRange(1, 1 + seconds));
         Assert.That(ids, Is.EqualTo(Enumerable.Range(1, 200)));
     }
 

@@ -95,12 +95,15 @@ internal sealed class TimeToLiveTests
     public async Task Puts_share_leases_of_bounded_size()
     {
         ILoomStore store = SuiteStore.Open();
+        long start = store.Time.GetTimestamp();
         for (int i = 0; i <= SharedLeases.MaxPuts; i++)
         {
             await store.PutAsync($"same/{i}", i, Day);
         }
 
-        Assert.That((await store.Leases.ListAsync()).Ids, Has.Count.EqualTo(2));
+        // A lease serves the puts of one second. The test store's clock stands still, so there the count is exact.
+        int seconds = (int)Math.Ceiling(store.Time.GetElapsedTime(start).TotalSeconds);
+        Assert.That((await store.Leases.ListAsync()).Ids, Has.Count.InRange(2, 2 + seconds));
     }
 
     [Test]
