@@ -104,6 +104,12 @@ internal sealed class TimeToLiveTests
         // A lease serves the puts of one second. The test store's clock stands still, so there the count is exact.
         int seconds = (int)Math.Ceiling(store.Time.GetElapsedTime(start).TotalSeconds);
         Assert.That((await store.Leases.ListAsync()).Ids, Has.Count.InRange(2, 2 + seconds));
+        RangeResult stored = await store.RangeAsync(new RangeQuery(KeyRange.Prefix("same/")));
+        Assert.That(stored.KeyValues, Has.Count.EqualTo(SharedLeases.MaxPuts + 1));
+        Assert.That(
+            stored.KeyValues.CountBy(pair => pair.Lease).Max(one => one.Value),
+            Is.AtMost(SharedLeases.MaxPuts)
+        );
     }
 
     [Test]
