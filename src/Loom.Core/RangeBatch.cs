@@ -50,7 +50,8 @@ internal static class RangeBatch
         }
     }
 
-    private static async ValueTask<RangeResult[]> InOneRequestAsync(
+    /// <summary>Returns one result for each query, and fails if the request or its response is too large.</summary>
+    public static async ValueTask<RangeResult[]> InOneRequestAsync(
         ILoomStore store,
         RangeQuery[] queries,
         long maxBytes,

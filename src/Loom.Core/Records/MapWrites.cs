@@ -26,8 +26,7 @@ internal static class MapWrites
         }
 
         bool readsOld =
-            map.Version > 1
-            || next is { Basis: not 0 } or { Origin: not null }
+            AlwaysReadsOld(map, next)
             || (
                 next is null
                     ? await HasVersionsAsync(map, reader).ConfigureAwait(false)
@@ -36,6 +35,11 @@ internal static class MapWrites
         KeyValue? old = readsOld ? await ReadOldAsync(reader, map.KeyOf(id)).ConfigureAwait(false) : null;
         return await AfterAsync(map, reader, id, next, lease, old).ConfigureAwait(false);
     }
+
+    /// <summary>Returns whether <see cref="ReplaceAsync"/> will read the old record, if the map is as it was last seen.</summary>
+    public static bool WillReadOld<TKey, TValue>(MapLayout<TKey, TValue> map, ILoomStore store, NewRecord? next) =>
+        AlwaysReadsOld(map, next)
+        || (map.Shape.SeenIn(store) is { } seen && (next is null ? seen.Key.RequiresRead : !seen.AllowsBlindPut));
 
     /// <summary>Builds the put of a record that must not exist yet.</summary>
     /// <exception cref="LoomException">RecordExists, if the map has this key.</exception>
@@ -98,6 +102,9 @@ internal static class MapWrites
     /// <summary>Returns whether a put need not read the old record. The transaction commits only if that is still so.</summary>
     public static async ValueTask<bool> AllowsBlindPutAsync<TKey, TValue>(MapLayout<TKey, TValue> map, Reader reader) =>
         (await SeeAsync(map, reader).ConfigureAwait(false)).AllowsBlindPut;
+
+    private static bool AlwaysReadsOld<TKey, TValue>(MapLayout<TKey, TValue> map, NewRecord? next) =>
+        map.Version > 1 || next is { Basis: not 0 } or { Origin: not null };
 
     /// <summary>Reads the version key in the transaction, and the shape too if that key has changed.</summary>
     private static async ValueTask<SeenShape> SeeAsync<TKey, TValue>(MapLayout<TKey, TValue> map, Reader reader)

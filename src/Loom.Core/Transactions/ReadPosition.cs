@@ -26,7 +26,10 @@ internal sealed record ReadPosition(WriteList Writes, int Count, Task Planned)
     public EarlierEntries? Earlier { get; init; }
 
     /// <summary>Whether the read is part of a write. The commit waits for that write, so the function need not.</summary>
-    public bool IsForWrite { get; init; }
+    public bool IsForWrite => WritePlace is not null;
+
+    /// <summary>The position of the write that the read is part of, or null if it is the function's own read.</summary>
+    public int? WritePlace { get; init; }
 
     /// <summary>
     /// Whether the function may never see the keys that the read returns, as in a sum or behind a filter. They are

@@ -19,6 +19,7 @@ internal sealed partial class TransactionReads
     // Whether the function has returned while a read was waiting.
     private bool hasLeftRead;
     private IdentityMap? objects;
+    private WritePrefetch? prefetch;
     private volatile bool isRolledBack;
 
     /// <summary>Whether the function has discarded its writes. The commit then only checks its reads.</summary>
@@ -149,13 +150,27 @@ internal sealed partial class TransactionReads
     /// write takes its position among the writes now, and later reads wait for it. If it fails, the whole transaction
     /// fails, because the transaction's function may not await it.
     /// </summary>
-    public ValueTask<T> PlanAsync<T>(Func<ReadPosition, ValueTask<(Operation Write, T Result)>> plan)
+    /// <param name="plan">Reads, and builds the write.</param>
+    /// <param name="keys">Returns the single keys that it will probably read (<see cref="WritePrefetch"/>).</param>
+    public ValueTask<T> PlanAsync<T>(
+        Func<ReadPosition, ValueTask<(Operation Write, T Result)>> plan,
+        Func<IEnumerable<byte[]>>? keys = null
+    )
     {
         lock (Gate)
         {
             // On a local store the write is planned synchronously, because a synchronous read may follow and cannot
             // wait for it.
-            ReadPosition at = Begin(store) with { IsSynchronous = store is ILoomLocalStore, IsForWrite = true };
+            ReadPosition at = Begin(store) with
+            {
+                IsSynchronous = store is ILoomLocalStore,
+                WritePlace = Writes.Count,
+            };
+            if (keys is not null && !at.IsSynchronous)
+            {
+                (prefetch ??= new(this)).Announce(Writes.Count, keys);
+            }
+
             Writes.Reserve();
             ValueTask<T> filling = FillAsync(at, plan);
             if (filling.IsCompletedSuccessfully)

@@ -587,6 +587,16 @@ internal sealed partial class TransactionReads(ILoomStore store, CancellationTok
     {
         // Leave the run for this call, or the store would redirect the read back here.
         Running.Value = null;
+        if (
+            at.WritePlace is { } place
+            && source == store
+            && prefetch is not null
+            && await prefetch.TryReadAsync(queries, place, ct).ConfigureAwait(false) is { } prefetched
+        )
+        {
+            return prefetched;
+        }
+
         return at.IsSynchronous
             ? Array.ConvertAll(queries, ((ILoomLocalStore)source).Range)
             : await RangeBatch.ReadAsync(source, queries, ReadConsistency.Local, ct).ConfigureAwait(false);

@@ -51,11 +51,17 @@ public sealed partial class JobQueue
     /// job changes before the commit.
     /// </summary>
     private Task PlanAsync(LoomTransaction transaction, string id, Func<StoredJob?, List<Operation>> change) =>
-        transaction.PlanAsync(async reader =>
-        {
-            StoredJob? job = await ReadJobAsync(reader, id).ConfigureAwait(false);
-            return new NestedOperation(new([], change(job), []));
-        });
+        transaction.PlanAsync(
+            async reader =>
+            {
+                StoredJob? job = await ReadJobAsync(reader, id).ConfigureAwait(false);
+                return new NestedOperation(new([], change(job), []));
+            },
+            () => PlacesOf(id)
+        );
+
+    /// <summary>Returns the keys of which one holds a job, whatever its state.</summary>
+    private IEnumerable<byte[]> PlacesOf(string id) => Keys.FoldersOf(id).Select(folder => folder[id]);
 
     /// <summary>Reads a job in order to change it, and checks the parent that it names (rule J15).</summary>
     private async ValueTask<StoredJob?> ReadJobAsync(string id, CancellationToken token)
@@ -66,8 +72,7 @@ public sealed partial class JobQueue
 
     private async ValueTask<StoredJob?> ReadJobAsync(Reader reader, string id)
     {
-        IEnumerable<byte[]> places = Keys.FoldersOf(id).Select(folder => folder[id]);
-        StoredJob? job = StoredJob.Of(Keys, id, await reader.GetManyAsync(places).ConfigureAwait(false));
+        StoredJob? job = StoredJob.Of(Keys, id, await reader.GetManyAsync(PlacesOf(id)).ConfigureAwait(false));
         return await ParentLink.CheckedAsync(ReadParentAsync, Keys, job, default).ConfigureAwait(false);
 
         // The parent changes often, but not in whether it has called this child. So the commit need not depend on it.

@@ -127,12 +127,15 @@ public sealed partial class JobQueue
     {
         RequireSameStore(transaction);
         Sending sending = SignalOf(id, signal, options);
-        _ = transaction.PlanAsync(async reader =>
-        {
-            List<Operation> writes = await TryAppendAsync(sending, reader).ConfigureAwait(false)
-                ?? await PlanSignalAsync(sending, reader).ConfigureAwait(false);
-            return new NestedOperation(new([], writes, []));
-        });
+        _ = transaction.PlanAsync(
+            async reader =>
+            {
+                List<Operation> writes = await TryAppendAsync(sending, reader).ConfigureAwait(false)
+                    ?? await PlanSignalAsync(sending, reader).ConfigureAwait(false);
+                return new NestedOperation(new([], writes, []));
+            },
+            () => PlacesOf(sending.JobId)
+        );
     }
 
     /// <summary>

@@ -204,17 +204,21 @@ public sealed partial class LoomTransaction
         RequireOwn(map);
         RequireFence(map.Fence);
         string id = map.Layout.IdOf(key);
+        byte[] name = map.Layout.KeyOf(id);
         NewRecord next = map.Layout.Prepare(id, value);
         LeaseId lease = LeaseFor(map.Name, timeToLive ?? TimeSpan.MaxValue);
         TrackedRecord<TValue> tracked = new(value, map.Layout.Serializer)
         {
             Bytes = next.Bytes,
-            IsBoundToKey = RecordOrigins.FollowsWrite(Reads.Store, map.Layout.KeyOf(id), value),
+            IsBoundToKey = RecordOrigins.FollowsWrite(Reads.Store, name, value),
         };
         lock (Reads.Gate)
         {
-            Plan(reader => MapWrites.InsertAsync(map.Layout, reader, id, next, lease));
-            Reads.NotePut(KeyRange.Single(map.Layout.KeyOf(id)), tracked, Reads.Writes.Count);
+            Plan(
+                reader => MapWrites.InsertAsync(map.Layout, reader, id, next, lease),
+                () => [name, map.Layout.VersionKey]
+            );
+            Reads.NotePut(KeyRange.Single(name), tracked, Reads.Writes.Count);
         }
     }
 
@@ -250,7 +254,9 @@ public sealed partial class LoomTransaction
         ArgumentNullException.ThrowIfNull(update);
         ILoomSerializer<T> serializer = StoreJson.OfPlainKey<T>(Reads.Store);
         byte[] bytes = KeyText.Bytes(key);
-        return Reads.PlanAsync(at => Updates.OfKeyAsync(Reader with { At = at }, bytes, update, serializer)).AsTask();
+        return Reads
+            .PlanAsync(at => Updates.OfKeyAsync(Reader with { At = at }, bytes, update, serializer), () => [bytes])
+            .AsTask();
     }
 
     /// <summary>
@@ -274,20 +280,30 @@ public sealed partial class LoomTransaction
         ArgumentNullException.ThrowIfNull(update);
         RequireFence(map.Fence);
         string id = map.Layout.IdOf(key);
-        return Reads.PlanAsync(at => Updates.OfRecordAsync(Reader with { At = at }, map.Layout, id, update)).AsTask();
+        return Reads
+            .PlanAsync(
+                at => Updates.OfRecordAsync(Reader with { At = at }, map.Layout, id, update),
+                () => [map.Layout.KeyOf(id)]
+            )
+            .AsTask();
     }
 
     /// <summary>
     /// Adds a write to the transaction that <paramref name="write"/> can build only after a read. The commit waits for
     /// that write and fails with its error, so the caller need not await the task.
     /// </summary>
-    internal Task PlanAsync(Func<Reader, ValueTask<Operation>> write) =>
+    /// <param name="write">Reads, and builds the write.</param>
+    /// <param name="keys">Returns the single keys that it will probably read, so that writes can share a request.</param>
+    internal Task PlanAsync(Func<Reader, ValueTask<Operation>> write, Func<IEnumerable<byte[]>>? keys = null) =>
         Reads
-            .PlanAsync<bool>(async at =>
-            {
-                Reader reader = Reader with { At = at with { HidesKeys = true } };
-                return (await write(reader).ConfigureAwait(false), true);
-            })
+            .PlanAsync<bool>(
+                async at =>
+                {
+                    Reader reader = Reader with { At = at with { HidesKeys = true } };
+                    return (await write(reader).ConfigureAwait(false), true);
+                },
+                keys
+            )
             .AsTask();
 
     private void RequireOwn<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(LoomMap<TKey, TValue> map)
@@ -311,8 +327,10 @@ public sealed partial class LoomTransaction
             }
             else
             {
-                Plan(reader =>
-                    PlainRecords.ReplaceAsync(reader, name, next, lease ?? LeaseId.None, origin.Value, serializer)
+                Plan(
+                    reader =>
+                        PlainRecords.ReplaceAsync(reader, name, next, lease ?? LeaseId.None, origin.Value, serializer),
+                    () => [name]
                 );
             }
 
@@ -416,7 +434,10 @@ public sealed partial class LoomTransaction
         }
         else
         {
-            Plan(reader => MapWrites.ReplaceAsync(map, reader, id, next, lease));
+            Plan(
+                reader => MapWrites.ReplaceAsync(map, reader, id, next, lease),
+                () => MapWrites.WillReadOld(map, Reads.Store, next) ? [map.KeyOf(id)] : []
+            );
         }
     }
 
@@ -436,7 +457,8 @@ public sealed partial class LoomTransaction
         }
     }
 
-    private void Plan(Func<Reader, ValueTask<Operation>> write) => _ = PlanAsync(write);
+    private void Plan(Func<Reader, ValueTask<Operation>> write, Func<IEnumerable<byte[]>> keys) =>
+        _ = PlanAsync(write, keys);
 
     /// <summary>
     /// Returns the mod revision with which this transaction has read a key. It is 0 if the key was absent or was not

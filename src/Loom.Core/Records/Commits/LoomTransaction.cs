@@ -270,15 +270,18 @@ public sealed partial class LoomTransaction
             return;
         }
 
-        Plan(async reader =>
-        {
-            KeyValue? old = await reader.GetValueAsync(key).ConfigureAwait(false);
-            return put with
+        Plan(
+            async reader =>
             {
-                Value = keep is not null && Updates.Continues(basis, old) ? keep(old.Value) : value,
-                KeepLease = lease is null && Updates.KeepsLease(basis, old),
-            };
-        });
+                KeyValue? old = await reader.GetValueAsync(key).ConfigureAwait(false);
+                return put with
+                {
+                    Value = keep is not null && Updates.Continues(basis, old) ? keep(old.Value) : value,
+                    KeepLease = lease is null && Updates.KeepsLease(basis, old),
+                };
+            },
+            () => [key.ToArray()]
+        );
     }
 
     private bool HadLease(ReadOnlyMemory<byte> key)
