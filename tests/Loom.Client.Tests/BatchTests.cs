@@ -198,17 +198,17 @@ internal sealed class BatchTests
     [Test]
     public async Task A_large_value_is_read_by_a_request_of_its_own()
     {
-        await server.Store.PutAsync(Key(0), new byte[100_000]);
+        await server.Store.PutAsync(Key(0), new byte[300_000]);
 
         KeyValue?[] pairs = await Task.WhenAll(Start(3, i => client.GetAsync(Key(i)).AsTask()));
 
-        Assert.That(pairs.Select(pair => pair?.Value.Length), Is.EqualTo((int?[])[100_000, null, null]));
+        Assert.That(pairs.Select(pair => pair?.Value.Length), Is.EqualTo((int?[])[300_000, null, null]));
         Assert.That(Requests, Is.EqualTo(2));
     }
 
     [TestCase(20, 10, 1)]
     [TestCase(100, 10, 3)]
-    [TestCase(20, 30_000, 1 + 3)]
+    [TestCase(20, 100_000, 1 + 3)]
     public async Task Queries_share_a_request_unless_their_limit_or_their_records_are_large(
         int limit,
         int recordBytes,

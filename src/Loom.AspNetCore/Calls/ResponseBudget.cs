@@ -68,6 +68,11 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     /// <inheritdoc cref="ApiLimits.LargestResponseBytes"/>
     public long LargestBytes { get; init; } = long.MaxValue;
 
+    /// <summary>
+    /// The same as <see cref="PageBytes"/> for Loom.Client, whose queries come in steps of up to three quarters of this.
+    /// </summary>
+    public long AtOnceBytes => Math.Min(LongReadBytes, LargestBytes / Copies);
+
     public long Taken => values.Taken + ranges.Taken;
 
     /// <summary>

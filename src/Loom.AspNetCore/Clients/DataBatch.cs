@@ -25,7 +25,8 @@ internal sealed class DataBatch(
 )
 {
     // No call waits for the budget, because it might wait for memory that its own batch holds.
-    private static readonly DataOperations Reads = new(responses: null);
+    // A result takes its memory after it was read (TryHold).
+    private static readonly DataOperations Reads = new(responses: null, ResponseBudget.PageBytes);
 
     // The result of a write cannot be dropped. So the writes of a batch together return no more than one small
     // response.

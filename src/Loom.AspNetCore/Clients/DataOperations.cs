@@ -2,6 +2,7 @@ using Grpc.Core;
 using Loom.AspNetCore.Calls;
 using Loom.Client.Protos;
 using Loom.Core.Model;
+using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 
 namespace Loom.AspNetCore.Clients;
@@ -11,7 +12,8 @@ namespace Loom.AspNetCore.Clients;
 /// </summary>
 /// <param name="responses">The budget in which a large response waits for memory. If it is null, the call throws
 /// <see cref="ResponseTooLargeException"/> instead.</param>
-/// <param name="smallBytes">The size up to which a response needs no memory from that budget.</param>
+/// <param name="smallBytes">The size up to which the response to a write needs no memory from that budget. Without a
+/// budget, it is also the limit for a read.</param>
 internal sealed class DataOperations(ResponseBudget? responses, long smallBytes = ResponseBudget.SmallBytes)
 {
     private static readonly long MostSeconds = (long)TimeSpan.MaxValue.TotalSeconds;
@@ -34,22 +36,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
 
         if (operation is NestedOperation { Transaction: { IsReadOnly: true } transaction })
         {
-            TransactionResult read = await WithinBudgetAsync<TransactionResult>(
-                context,
-                request.MaxBytes,
-                isWrite: false,
-                bytes =>
-                    new(
-                        caller.TransactAsync(
-                            transaction with
-                            {
-                                MaxBytes = bytes,
-                            },
-                            consistency,
-                            context.CancellationToken
-                        )
-                    )
-            );
+            TransactionResult read = await ReadRangesAsync(caller, transaction, request.MaxBytes, consistency, context);
             return new ReadResponse { Revision = read.Revision.Number, Txn = DataReplies.Transaction(read) };
         }
 
@@ -174,7 +161,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         ServerCallContext context
     )
     {
-        DeleteResult result = await WithinBudgetAsync<DeleteResult>(context, maxBytes, isWrite: true, bytes =>
+        DeleteResult result = await WriteWithinBudgetAsync<DeleteResult>(context, maxBytes, bytes =>
             new(caller.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None))
         );
         return new WriteResponse
@@ -192,7 +179,7 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         ServerCallContext context
     )
     {
-        TransactionResult result = await WithinBudgetAsync<TransactionResult>(context, maxBytes, isWrite: true, bytes =>
+        TransactionResult result = await WriteWithinBudgetAsync<TransactionResult>(context, maxBytes, bytes =>
             new(caller.TransactAsync(transaction with { MaxBytes = bytes }, null, CancellationToken.None))
         );
         WriteResponse response = new()
@@ -213,50 +200,30 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
     }
 
     /// <summary>
-    /// Calls <paramref name="run"/> with a small limit in bytes for its response. If the response is larger, it waits
-    /// for memory from the <see cref="ResponseBudget"/>, and calls <paramref name="run"/> again with the granted bytes
-    /// as the limit. A positive <paramref name="allowed"/> is the client's own limit, which is never exceeded.
+    /// Runs a write with a small limit in bytes for its response. If the response is larger, it waits for memory from the
+    /// <see cref="ResponseBudget"/>, and runs the write again with the granted bytes as the limit.
     /// </summary>
-    private async ValueTask<T> WithinBudgetAsync<T>(
+    private async ValueTask<T> WriteWithinBudgetAsync<T>(
         ServerCallContext context,
         long allowed,
-        bool isWrite,
-        Func<long, ValueTask<T>> run
+        Func<long, ValueTask<T>> write
     )
     {
+        write = Within(allowed, write);
         try
         {
-            return await RunAsync(smallBytes);
+            return await write(smallBytes);
         }
         catch (ResponseTooLargeException large) when (responses is not null)
         {
             // It is safe to run the call again, because a write that is too large was never proposed.
-            return await (
-                isWrite
-                    ? responses.WriteAsync(context, large.Bytes, RunAsync)
-                    : responses.ReadAsync(context, large.Bytes, RunAsync)
-            );
-        }
-
-        ValueTask<T> RunAsync(long granted) => allowed <= 0 || granted < allowed ? run(granted) : RunAsAllowedAsync();
-
-        async ValueTask<T> RunAsAllowedAsync()
-        {
-            try
-            {
-                return await run(allowed);
-            }
-            catch (ResponseTooLargeException large)
-            {
-                // The response exceeds the caller's own limit, so more memory from the budget would not help.
-                throw new LoomException(large.Code, large.Text);
-            }
+            return await responses.WriteAsync(context, large.Bytes, write);
         }
     }
 
     /// <summary>
-    /// Reads a range as <see cref="WithinBudgetAsync{T}"/> would. The result may be a <see cref="ShortPage"/>, which
-    /// the client completes, unless the client has its own limit in bytes.
+    /// Reads a range within the budget. The result may be a <see cref="ShortPage"/>, which the client completes, unless
+    /// the client has its own limit in bytes.
     /// </summary>
     private async ValueTask<RangeResult> ReadRangeAsync(
         ILoomReplica caller,
@@ -266,22 +233,91 @@ internal sealed class DataOperations(ResponseBudget? responses, long smallBytes 
         ServerCallContext context
     )
     {
-        if (allowed > 0 || responses is null)
-        {
-            return await WithinBudgetAsync(context, allowed, isWrite: false, bytes => ReadAsync(query, bytes));
-        }
-
-        try
-        {
-            return await ReadAsync(query, smallBytes);
-        }
-        catch (ResponseTooLargeException large)
-        {
-            return await responses.ReadRangeAsync(context, query, large.Bytes, ReadAsync);
-        }
+        Func<long, ValueTask<RangeResult>> read = Within(allowed, bytes => ReadAsync(query, bytes));
+        (RangeResult? result, long needed) = await TryReadAtOnceAsync(context, read);
+        return result
+            ?? await (
+                allowed > 0
+                    ? responses!.ReadAsync(context, needed, read)
+                    : responses!.ReadRangeAsync(context, query, needed, ReadAsync)
+            );
 
         ValueTask<RangeResult> ReadAsync(RangeQuery page, long bytes) =>
             caller.RangeAsync(page with { MaxBytes = bytes }, consistency, ReadCancellation.Of(page, context));
+    }
+
+    private async ValueTask<TransactionResult> ReadRangesAsync(
+        ILoomReplica caller,
+        Transaction reads,
+        long allowed,
+        ReadConsistency consistency,
+        ServerCallContext context
+    )
+    {
+        Func<long, ValueTask<TransactionResult>> read = Within<TransactionResult>(allowed, bytes =>
+            new(caller.TransactAsync(reads with { MaxBytes = bytes }, consistency, context.CancellationToken))
+        );
+        (TransactionResult? result, long needed) = await TryReadAtOnceAsync(context, read);
+        return result ?? await responses!.ReadAsync(context, needed, read);
+    }
+
+    /// <summary>
+    /// Reads first, and takes the memory afterwards, so that a response of the usual size is computed once. If it is too
+    /// large for that, or the budget has no room now, the result is dropped: a call that waits for memory must hold none.
+    /// </summary>
+    /// <returns>The result, or else the bytes for which the caller must wait before it reads again.</returns>
+    private async ValueTask<(T? Result, long Needed)> TryReadAtOnceAsync<T>(
+        ServerCallContext context,
+        Func<long, ValueTask<T>> read
+    )
+        where T : OperationResult
+    {
+        if (responses is null)
+        {
+            return (await read(smallBytes), 0);
+        }
+
+        long limit = responses.AtOnceBytes;
+        try
+        {
+            T result = await read(limit);
+            long bytes = BytesOf(result);
+
+            // A read needs a little more memory than its result.
+            return responses.TryHold(context.GetHttpContext().Response, bytes)
+                ? (result, 0)
+                : (null, bytes + (bytes / 4));
+        }
+        catch (ResponseTooLargeException large)
+        {
+            // The store cannot estimate the records behind an index, and then names the limit that has just failed.
+            return (null, large.Bytes > limit ? large.Bytes : 2 * limit);
+        }
+    }
+
+    private static long BytesOf(OperationResult result) =>
+        result switch
+        {
+            RangeResult range => ResponseBound.BytesOf(range.KeyValues),
+            TransactionResult nested => nested.Results.Sum(BytesOf),
+            _ => 0,
+        };
+
+    /// <summary>Returns a call that never exceeds the client's own limit in bytes, if <paramref name="allowed"/> is positive.</summary>
+    private static Func<long, ValueTask<T>> Within<T>(long allowed, Func<long, ValueTask<T>> run) =>
+        allowed <= 0 ? run : granted => granted < allowed ? run(granted) : RunAsAllowedAsync(allowed, run);
+
+    private static async ValueTask<T> RunAsAllowedAsync<T>(long allowed, Func<long, ValueTask<T>> run)
+    {
+        try
+        {
+            return await run(allowed);
+        }
+        catch (ResponseTooLargeException large)
+        {
+            // The response exceeds the caller's own limit, so more memory from the budget would not help.
+            throw new LoomException(large.Code, large.Text);
+        }
     }
 
     private static ReadConsistency ConsistencyOf(ReadRequest request) =>
