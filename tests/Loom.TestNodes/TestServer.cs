@@ -13,6 +13,7 @@ internal sealed class TestServer : IAsyncDisposable
     private readonly ConcurrentDictionary<string, bool> writes = new(StringComparer.Ordinal);
     private readonly WebMember member;
     private int calls;
+    private int posts;
 
     /// <param name="settings">As for <see cref="WebMember"/>.</param>
     public TestServer(params string[] settings)
@@ -44,6 +45,9 @@ internal sealed class TestServer : IAsyncDisposable
 
     /// <summary>The requests of clients so far, without their pings.</summary>
     public int Calls => Volatile.Read(ref calls);
+
+    /// <summary>Those of the <see cref="Calls"/> that were plain POSTs over HTTP/1.1.</summary>
+    public int Posts => Volatile.Read(ref posts);
 
     public ILoomReplica Store => member.Store;
 
@@ -88,6 +92,7 @@ internal sealed class TestServer : IAsyncDisposable
         )
         {
             Interlocked.Increment(ref calls);
+            Interlocked.Add(ref posts, HttpProtocol.IsHttp11(context.Request.Protocol) ? 1 : 0);
             await Gate;
         }
 

@@ -24,6 +24,7 @@ internal sealed class DataService(
     HealthProbe health,
     ClientPositions positions,
     CallMetrics metrics,
+    PostOffer posts,
     TimeSpan electionTimeout
 ) : Data.DataBase
 {
@@ -41,6 +42,7 @@ internal sealed class DataService(
             Ready = health.Refusal is null,
             ElectionTimeoutMs = (uint)electionTimeout.TotalMilliseconds,
             FeatureLevel = FeatureLevel.Newest,
+            PostOffer = posts.Current,
             Members =
             {
                 from member in status.Listed.Members

@@ -72,6 +72,8 @@ internal static class ApiServices
         services.AddSingleton(provider =>
             ActivatorUtilities.CreateInstance<DataService>(provider, store(), settings.ElectionTimeout)
         );
+        services.AddSingleton<PostOffer>();
+        services.AddSingleton<PostedCalls>();
         services.AddSingleton<GrpcHealthService>();
         services.AddSingleton(new ReflectionServiceImpl(GrpcServices.With(settings.Adapter)));
         services.AddSingleton(new ReflectionV1ServiceImpl(GrpcServices.With(settings.Adapter)));

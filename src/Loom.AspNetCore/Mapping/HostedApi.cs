@@ -2,6 +2,7 @@ using Grpc.AspNetCore.Server;
 using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Calls.Admission;
+using Loom.AspNetCore.Clients;
 using Loom.AspNetCore.Dashboard;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Hosting;
@@ -12,6 +13,7 @@ using Loom.Store.Inspection;
 using Loom.Store.Model;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing.Patterns;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Extensions.Options;
 
@@ -54,6 +56,10 @@ internal sealed class HostedApi : IAsyncDisposable
         services = CreateServices(host, settings, store);
         services.GetRequiredService<NodeAddresses>().Advertised = options.AdvertiseClientUrls;
         shared = new SharedServices(services);
+
+        // Kestrel does not tell how many of its connections are free, so a limit on them is left to gRPC's.
+        IOptions<KestrelServerOptions> kestrel = host.GetRequiredService<IOptions<KestrelServerOptions>>();
+        services.GetRequiredService<PostOffer>().HasRoom = () => kestrel.Value.Limits.MaxConcurrentConnections is null;
 
         RequestBudget budget = services.GetRequiredService<RequestBudget>();
         bodies = services.GetRequiredService<CallBodies>();
@@ -211,6 +217,12 @@ internal sealed class HostedApi : IAsyncDisposable
             await context
                 .Response.WriteAsync("Pages in a browser may not call Loom's API. Call it from a server.\n")
                 .ConfigureAwait(false);
+            return;
+        }
+
+        if (method.StartsWith("/loom.v1.Data/", StringComparison.Ordinal) && PostResponse.IsExpected(context.Request))
+        {
+            await services.GetRequiredService<PostedCalls>().ServeAsync(context, method).ConfigureAwait(false);
             return;
         }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Connections;
@@ -67,10 +68,10 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
                 int size = request?.CalculateSize() ?? 0;
                 using ServerConnection.Waiter waiter = server.Wait(size, mustFinish: call.Kind == CallKind.PlainWrite);
 
-                // A retry goes alone, so that a call which breaks its batch cannot break the next one too. So does a
-                // call of the command line, because it sends a deadline, which would hold for the whole batch.
-                bool mayShare = failures == 0 && !settings.IsForCommand;
-                using BatchedCall? batched = mayShare
+                // A retry is a gRPC call of its own, so that a call which breaks its batch cannot break the next one too. So
+                // is a call of the command line, because it sends a deadline, which would hold for the whole batch.
+                bool mayTakeShortcut = failures == 0 && !settings.IsForCommand;
+                using BatchedCall? batched = mayTakeShortcut
                     ? Batcher.TryAdd(server, call.History, login, request, size)
                     : null;
                 if (batched is not null)
@@ -85,7 +86,34 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
                     response = null;
                 }
 
-                CallOptions options = new(CallHeaders.Of(login, call.History, server), DeadlineOf(call));
+                // A recorded trace gets the spans of gRPC.
+                Metadata headers = CallHeaders.Of(login, call.History, server);
+                if (
+                    mayTakeShortcut
+                    && Activity.Current is not { Recorded: true }
+                    && PostMethod.Of(request, size) is { } method
+                    && server.Posts.TryTake() is { } connection
+                )
+                {
+                    try
+                    {
+                        Task<IMessage?> post = connection.SendAsync(method, request!, headers, call.History);
+                        response = post;
+                        if (await post.WaitAsync(call.Left, call.Token).ConfigureAwait(false) is { } posted)
+                        {
+                            call.ThrowIfEndedMeanwhile();
+                            return (TResponse)posted;
+                        }
+                    }
+                    finally
+                    {
+                        server.Posts.Return(connection);
+                    }
+
+                    response = null;
+                }
+
+                CallOptions options = new(headers, DeadlineOf(call));
                 using AsyncUnaryCall<TResponse> attempt = rpc(server, request, options);
                 response = attempt.ResponseAsync;
                 TResponse result = await attempt.ResponseAsync.WaitAsync(call.Left, call.Token).ConfigureAwait(false);

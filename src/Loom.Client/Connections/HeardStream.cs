@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 
@@ -10,6 +11,21 @@ namespace Loom.Client.Connections;
 /// </summary>
 internal sealed class HeardStream(Socket socket, Action heard) : NetworkStream(socket, ownsSocket: true)
 {
+    /// <summary>Returns a handler of HTTP whose connections come from <paramref name="connect"/>.</summary>
+    public static SocketsHttpHandler Handler(
+        SslClientAuthenticationOptions tls,
+        Func<CancellationToken, ValueTask<Stream>> connect
+    ) =>
+        new()
+        {
+            // The traffic of a database must not go through the machine's HTTP proxy.
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            SslOptions = tls,
+            ConnectCallback = (_, token) => connect(token),
+        };
+
     public static async ValueTask<Stream> ConnectAsync(EndPoint address, Action heard, CancellationToken token)
     {
         Socket socket =

@@ -64,24 +64,19 @@ internal sealed class ServerConnection : IDisposable
         Url = url;
         Address = address;
         this.tls = tls;
-        SocketsHttpHandler handler = new()
-        {
-            // The traffic of a database must not go through the machine's HTTP proxy.
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            SslOptions = tls,
-            ConnectCallback = (_, token) => HeardStream.ConnectAsync(Address, () => wasHeard = true, token),
+        Uri httpUrl = SocketUrl.Of(url)?.HttpUrl ?? url;
+        Action heard = () => wasHeard = true;
+        Posts = new(() => new(httpUrl, address, tls, heard));
+        SocketsHttpHandler handler = HeardStream.Handler(tls, token => HeardStream.ConnectAsync(address, heard, token));
 
-            // Watches may need more streams than a server allows on one connection. The pings of this class are gRPC
-            // calls, and use only the first connection.
-            EnableMultipleHttp2Connections = true,
-            KeepAlivePingDelay = TimeSpan.FromSeconds(10),
-            KeepAlivePingTimeout = TimeSpan.FromSeconds(20),
-            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
-        };
+        // Watches may need more streams than a server allows on one connection. The pings of this class are gRPC
+        // calls, and use only the first connection.
+        handler.EnableMultipleHttp2Connections = true;
+        handler.KeepAlivePingDelay = TimeSpan.FromSeconds(10);
+        handler.KeepAlivePingTimeout = TimeSpan.FromSeconds(20);
+        handler.KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests;
         channel = GrpcChannel.ForAddress(
-            SocketUrl.Of(url)?.HttpUrl ?? url,
+            httpUrl,
             new GrpcChannelOptions
             {
                 HttpHandler = handler,
@@ -106,6 +101,9 @@ internal sealed class ServerConnection : IDisposable
     public CallInvoker Invoker { get; }
 
     public Data.DataClient Data { get; }
+
+    /// <summary>The connections to the same server for reads that share no request.</summary>
+    public PostPool Posts { get; }
 
     /// <summary>The newest response to a ping.</summary>
     public HelloResponse Hello { get; private set; } = new();
@@ -223,6 +221,7 @@ internal sealed class ServerConnection : IDisposable
         _ = closing.Unregister();
         timer?.Dispose();
         channel.Dispose();
+        Posts.Dispose();
     }
 
     private async Task<HelloResponse> HelloAsync(ByteString ancestry, CancellationToken token)
@@ -293,6 +292,7 @@ internal sealed class ServerConnection : IDisposable
 
     private void Tick()
     {
+        Posts.Tick(Hello.PostOffer);
         bool isSilent,
             isDone;
         lock (gate)

@@ -8,6 +8,9 @@ internal sealed partial class ReadRequest
     /// <summary>Whether the response may have more than a few values. Only the client knows it: it is not sent.</summary>
     public bool MayReturnMany { get; init; }
 
+    /// <summary>Whether it has a range without a limit, which may take seconds. Only the client knows it: it is not sent.</summary>
+    public bool MayTakeLong { get; init; }
+
     public bool HasUnknownFields =>
         _unknownFields is not null || (Scope.Count > 0 && Scope.Any(static span => span.HasUnknownFields));
 }

@@ -17,8 +17,8 @@ internal static class OperationRequests
     private const int MaxNesting = 40;
 
     /// <summary>
-    /// The max keys of a read that may share a request with other calls (rule P8). The server returns up to 64 KiB for
-    /// such a read, so this many records of nearly 1 KiB fit. With larger ones, the client repeats the read alone.
+    /// The max keys of a read that may share a request with other calls (rule P8). The server returns up to 256 KiB for
+    /// such a read, so this many records of over 3 KiB fit. With larger ones, the client repeats the read alone.
     /// </summary>
     private const int FewKeys = 64;
 
@@ -31,6 +31,7 @@ internal static class OperationRequests
             Operation = Encode(read),
             MaxBytes = maxBytes,
             MayReturnMany = !ReadsFewKeys(read),
+            MayTakeLong = IsUnlimited(read),
         };
 
     /// <summary>Returns the request for a put, a delete or a transaction that can write.</summary>
@@ -63,6 +64,11 @@ internal static class OperationRequests
             ),
             _ => ReadsOneKey(read),
         };
+
+    private static bool IsUnlimited(Operation read) =>
+        read is NestedOperation { Transaction: var nested }
+            ? nested.Success.Any(IsUnlimited) || nested.Failure.Any(IsUnlimited)
+            : read is RangeOperation { Query: { Range.IsSingle: false, Limit: <= 0, Scan: null } };
 
     private static bool ReadsOneKey(Operation read) => read is RangeOperation { Query.Range.IsSingle: true };
 

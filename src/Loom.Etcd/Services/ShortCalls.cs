@@ -108,7 +108,11 @@ internal sealed class ShortCalls(KvService kv, CallInterceptor calls, HeaderSour
         TResponse message;
         try
         {
-            message = await calls.UnaryServerHandler(request, new ShortCall(context), method);
+            message = await calls.UnaryServerHandler(
+                request,
+                new ShortCall(context, context.Request.Path.Value!),
+                method
+            );
         }
         catch (RpcException refusal)
         {

@@ -45,6 +45,15 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
         }
     }
 
+    /// <summary>Returns whether more than half of the places are free. Until then, no machine has used up its share.</summary>
+    public bool IsHalfFree()
+    {
+        lock (gate)
+        {
+            return open < budget.Places(open, Environment.TickCount64) / 2;
+        }
+    }
+
     /// <summary>
     /// Counts a client connection that was just accepted from this address, if the limits on connections allow one
     /// more.

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Loom.AspNetCore.Admin;
 using Loom.AspNetCore.Calls;
 using Loom.AspNetCore.Calls.Admission;
+using Loom.AspNetCore.Clients;
 using Loom.AspNetCore.Dashboard;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Hosting;
@@ -132,6 +133,9 @@ internal sealed class NodeServer : IAsyncDisposable
         RequestBudget budget = application.Services.GetRequiredService<RequestBudget>();
         CallBodies bodies = application.Services.GetRequiredService<CallBodies>();
         SharedServices shared = new(application.Services);
+        application.Services.GetRequiredService<PostOffer>().HasRoom = application
+            .Services.GetRequiredService<ClientConnections>()
+            .IsHalfFree;
         application.Use(next => context => SpareConnections.RunAsync(context, next));
         application.Use(next => context => shared.RunAsync(context, next));
         application.Use(next =>
@@ -149,6 +153,14 @@ internal sealed class NodeServer : IAsyncDisposable
         {
             ShortCalls calls = application.Services.GetRequiredService<ShortCalls>();
             return context => calls.RunAsync(context, next);
+        });
+        application.Use(next =>
+        {
+            PostedCalls posts = application.Services.GetRequiredService<PostedCalls>();
+            return context =>
+                PostResponse.IsExpected(context.Request)
+                    ? posts.ServeAsync(context, context.Request.Path.Value)
+                    : next(context);
         });
         application.UseRouting();
         application.Use(next => context => bodies.RunAsync(context, next));

@@ -33,6 +33,19 @@ internal sealed class ClientConnectionsTests
     }
 
     [Test]
+    public void Connections_for_posts_are_offered_while_half_of_the_places_are_free()
+    {
+        ClientConnections connections = Open(out _);
+
+        while (connections.IsHalfFree())
+        {
+            Assert.That(connections.TryEnter(IPAddress.Loopback));
+        }
+
+        Assert.That(connections.Open, Is.EqualTo(Places / 2));
+    }
+
+    [Test]
     public void A_place_that_is_given_back_is_free_again()
     {
         ClientConnections connections = Open(out _);

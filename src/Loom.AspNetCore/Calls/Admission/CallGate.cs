@@ -77,6 +77,11 @@ internal sealed class CallGate(
     public Task RefuseAsync(HttpContext context, RpcException refusal)
     {
         RpcException worded = adapter?.Reword(context.Request.Path.Value ?? "", refusal) ?? refusal;
+        if (PostResponse.IsExpected(context.Request))
+        {
+            return PostResponse.RefuseAsync(context.Response, worded);
+        }
+
         if (!IsGrpc(context.Request))
         {
             return ErrorResponse.WriteJsonAsync(context.Response, worded.Status, CancellationToken.None);

@@ -1,14 +1,14 @@
 using Grpc.Core;
 
-namespace Loom.Etcd.Services;
+namespace Loom.AspNetCore.Calls;
 
 /// <summary>
-/// The minimal call context that <see cref="ShortCalls"/> gives to the interceptor and the service. They read all else
+/// The minimal context of a call that bypasses gRPC's server, for the interceptor and the service. They read all else
 /// from the HTTP context.
 /// </summary>
-internal sealed class ShortCall(HttpContext http) : ServerCallContext
+internal sealed class ShortCall(HttpContext http, string method) : ServerCallContext
 {
-    protected override string MethodCore { get; } = http.Request.Path.Value!;
+    protected override string MethodCore => method;
 
     /// <summary>
     /// Holds the HTTP context under the key where <c>GetHttpContext</c> looks for it, according to its documentation.
@@ -30,7 +30,7 @@ internal sealed class ShortCall(HttpContext http) : ServerCallContext
 
     protected override Metadata RequestHeadersCore => throw new NotSupportedException();
 
-    protected override Metadata ResponseTrailersCore => throw new NotSupportedException();
+    protected override Metadata ResponseTrailersCore => field ??= [];
 
     protected override AuthContext AuthContextCore => throw new NotSupportedException();
 
