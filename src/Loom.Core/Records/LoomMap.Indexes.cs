@@ -8,9 +8,8 @@ public partial class LoomMap<TKey, TValue>
 {
     /// <summary>
     /// Declares an index, which makes queries faster that filter or sort by its value. Add all of them before the first write of
-    /// this object, and 16 at most. A map that is registered with <c>AddMap</c> builds a new or changed index by
-    /// itself. For any other map that has records already, call <see cref="LoomIndex.RebuildAsync"/>
-    /// once.
+    /// this object, and 16 at most. The store builds a new or changed index in the background. That starts with the
+    /// host if the map is registered with <c>AddMap</c>, and otherwise with the first put, or the first query that needs it.
     /// </summary>
     /// <remarks>
     /// The lambdas never run. Loom translates them, and computes the values from each record's JSON, so that all

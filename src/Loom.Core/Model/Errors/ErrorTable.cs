@@ -271,7 +271,7 @@ internal static class ErrorTable
             LoomErrorCode.IndexNotBuilt,
             "index not built",
             "An index is new or has changed, and its build has not ended.",
-            "Register the map with AddMap, which builds its indexes, and try again later. For any other map, call LoomIndex.RebuildAsync."
+            "Try again later, because the build goes on by itself. To wait for its end, call RebuildAsync on the LoomIndex that AddIndex returns."
         ),
         new(
             LoomErrorCode.JobAlreadyExists,

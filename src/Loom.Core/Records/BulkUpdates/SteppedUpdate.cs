@@ -149,10 +149,7 @@ internal sealed class SteppedUpdate<TKey, TValue>
         IndexDefinitions definitions = new(Store, map);
         for (Backoff backoff = new(TimeSpan.MaxValue); ; await backoff.WaitAsync(ct).ConfigureAwait(false))
         {
-            Task<StoredIndex[]> reading = map.IsDeclared
-                ? definitions.DefineMissingAsync(ct)
-                : definitions.ReadAsync(ct);
-            StoredIndex[] stored = await reading.ConfigureAwait(false);
+            StoredIndex[] stored = await definitions.DefineForWriteAsync(ct).ConfigureAwait(false);
             IEnumerable<IndexLayout> needed = map.All.Where(own => own.Definition.IsUnique);
             if (!needed.Any(own => own.In(stored) is { IsBuilt: false, Problem: null }))
             {

@@ -55,27 +55,35 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
         index.In(await ReadAsync(ct).ConfigureAwait(false));
 
     /// <summary>
-    /// Defines the map object's indexes that the store lacks, and returns all that it then has. A map that no host has
-    /// declared gets them only while it has no records, so that a script never starts a build by accident.
+    /// Defines the map object's indexes that the store lacks, which starts their builds. Returns all that it then has.
     /// </summary>
     public async Task<StoredIndex[]> DefineMissingAsync(CancellationToken ct)
     {
-        StoredIndex[] stored = await ReadAsync(ct).ConfigureAwait(false);
-        IndexOperation[] missing =
-        [
-            .. map.All.Where(own => own.In(stored) is null).Select(own => IndexOperation.Define(Keys, own.Definition)),
-        ];
-        if (missing.Length == 0)
+        StoredIndex[] stored = await DefineAsync(map.All, ct).ConfigureAwait(false);
+        map.RelyOn(map.All);
+        return stored;
+    }
+
+    /// <summary>
+    /// Does the same as <see cref="DefineMissingAsync"/> for a write, which needs only the unique indexes. If the store
+    /// refuses the others, the puts of the map object go on without them.
+    /// </summary>
+    public async Task<StoredIndex[]> DefineForWriteAsync(CancellationToken ct)
+    {
+        try
         {
+            return await DefineMissingAsync(ct).ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (RefusesDefinition(refusal.Code))
+        {
+            IEnumerable<IndexLayout> unique = map.All.Where(own => own.Definition.IsUnique);
+
+            // This comes first, because the caller may not even be allowed to read the catalog.
+            map.RelyOn(unique);
+            StoredIndex[] stored = await DefineAsync(unique, ct).ConfigureAwait(false);
+            map.RelyOn(map.All.Where(own => own.Definition.IsUnique || own.In(stored) is not null));
             return stored;
         }
-
-        // A class that is refused must leave no index behind, which might refuse the writes of the right one. And a
-        // server that a new version has outdated must not bring back an index that misses the new records.
-        await map.Shape.RecheckAsync(store, ct).ConfigureAwait(false);
-        Compare[] conditions = map.IsDeclared ? [] : [new(Keys.Records, CompareTarget.Count, CompareOperator.Equal)];
-        await ChangeAsync(conditions, missing, ct).ConfigureAwait(false);
-        return await ReadAsync(ct).ConfigureAwait(false);
     }
 
     /// <summary>Drops the stored indexes that match, and returns whether there was one.</summary>
@@ -136,6 +144,30 @@ internal sealed class IndexDefinitions(ILoomStore store, MapIndexes map)
     }
 
     public Task ChangeAsync(IndexOperation change, CancellationToken ct) => ChangeAsync([], [change], ct);
+
+    /// <summary>Returns whether a code may refuse a definition, although the caller can write records.</summary>
+    private static bool RefusesDefinition(LoomErrorCode code) =>
+        code is LoomErrorCode.PermissionDenied or LoomErrorCode.TooManyIndexes or LoomErrorCode.InvalidRequest
+        || Refusals.AsksForLess(code);
+
+    private async Task<StoredIndex[]> DefineAsync(IEnumerable<IndexLayout> wanted, CancellationToken ct)
+    {
+        StoredIndex[] stored = await ReadAsync(ct).ConfigureAwait(false);
+        IndexOperation[] missing =
+        [
+            .. wanted.Where(own => own.In(stored) is null).Select(own => IndexOperation.Define(Keys, own.Definition)),
+        ];
+        if (missing.Length == 0)
+        {
+            return stored;
+        }
+
+        // A class that is refused must leave no index behind, which might refuse the writes of the right one. And a
+        // server that a new version has outdated must not bring back an index that misses the new records.
+        await map.Shape.RecheckAsync(store, ct).ConfigureAwait(false);
+        await ChangeAsync([], missing, ct).ConfigureAwait(false);
+        return await ReadAsync(ct).ConfigureAwait(false);
+    }
 
     private IndexOperation DropOf(StoredIndex index) => IndexOperation.Of(IndexAction.Drop, Keys, index.Id);
 

@@ -71,9 +71,7 @@ internal static class IndexErrors
 
         return new(
             LoomErrorCode.IndexNotBuilt,
-            map.IsDeclared
-                ? $"The index '{index.Name}' of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was applied. Try again later."
-                : $"The index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is new or changed. Nothing was applied. Call its RebuildAsync once, or register the map with AddMap, which builds it for you. If servers with another definition of it still run, use AddMap: RebuildAsync drops theirs, and they can then not write."
+            $"The unique index '{index.Name}' ({index.Definition}) of the map '{map.Name}' is still being built, and this call has waited {map.Timeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s for it. Nothing was applied. The build goes on by itself, so try again later. To wait for its end, call RebuildAsync on the LoomIndex that AddIndex returns."
         );
     }
 

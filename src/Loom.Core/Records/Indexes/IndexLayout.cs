@@ -24,6 +24,9 @@ internal sealed class IndexLayout(
 
     public string Name => definition.Name;
 
+    /// <summary>Whether a query computes an indexed value with code of the application, such as a hand-written getter.</summary>
+    public bool RunsCode => checks.Count > 0;
+
     /// <inheritdoc cref="IndexDefinition.Id"/>
     public string Id { get; } = definition.Id;
 

@@ -44,7 +44,7 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
             return;
         }
 
-        StoredIndex[] stored = await RequireDefinedAsync(code, ct).ConfigureAwait(false);
+        StoredIndex[] stored = await DefineAsync(code, ct).ConfigureAwait(false);
         foreach (StoredIndex index in stored)
         {
             List<Claim> wanted = ClaimsIn(index);
@@ -59,19 +59,23 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         }
     }
 
-    /// <summary>
-    /// Defines the map's indexes where that is allowed, and returns the stored ones. It throws if the commit was refused
-    /// for one that cannot be defined.
-    /// </summary>
-    private async Task<StoredIndex[]> RequireDefinedAsync(LoomErrorCode code, CancellationToken ct)
+    /// <summary>Defines the map's indexes, and returns the stored ones. It throws if a unique one cannot be defined.</summary>
+    private async Task<StoredIndex[]> DefineAsync(LoomErrorCode code, CancellationToken ct)
     {
-        StoredIndex[] stored = await new IndexDefinitions(store, map).DefineMissingAsync(ct).ConfigureAwait(false);
-        return code == LoomErrorCode.IndexNotBuilt && !map.IsDeclared && Undefined(stored) is { } undefined
-            ? throw IndexErrors.NotBuilt(map, undefined, problem: null)
-            : stored;
+        try
+        {
+            return await new IndexDefinitions(store, map).DefineForWriteAsync(ct).ConfigureAwait(false);
+        }
+        catch (LoomException denial)
+            when (denial.Code == LoomErrorCode.PermissionDenied
+                && code == LoomErrorCode.IndexNotBuilt
+                && !map.All.Any(own => own.Definition.IsUnique)
+            )
+        {
+            // The user has rights for only a part of the map. The next attempt names no index.
+            return [];
+        }
     }
-
-    private IndexLayout? Undefined(StoredIndex[] stored) => map.All.FirstOrDefault(own => own.In(stored) is null);
 
     /// <summary>
     /// Throws if a value that the commit adds to a unique index is taken, or if the index is not built and the call
@@ -89,7 +93,7 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
         }
 
         await RequireFreeAsync(index, wanted, added, ct).ConfigureAwait(false);
-        if (added.Length > 0 && unbuilt is not null && (!map.IsDeclared || !mayWait || index.Problem is not null))
+        if (added.Length > 0 && unbuilt is not null && (!mayWait || index.Problem is not null))
         {
             throw IndexErrors.NotBuilt(map, unbuilt, index.Problem);
         }

@@ -6,7 +6,8 @@ namespace Loom.Core.Records;
 /// <summary>Decides whether a query may rely on an index, as far as only the application can tell (rule X7).</summary>
 /// <remarks>
 /// An index holds what a record stores, but a query sees an older record after its upgrade. So in a map with versions, an
-/// index is used only once an <see cref="IndexVerifier"/> has found that no upgrade changes an indexed value.
+/// index is used only once an <see cref="IndexVerifier"/> has found that no upgrade changes an indexed value. The same
+/// holds for an index on a hand-written getter, if no host has checked it.
 /// </remarks>
 internal static class IndexTrust
 {
@@ -17,7 +18,7 @@ internal static class IndexTrust
         CancellationToken ct
     ) =>
         index.Mismatch is not null ? new(false)
-        : map.Version == 1 || index.IsVerified ? new(true)
+        : (map.Version == 1 && (map.IsDeclared || !index.RunsCode)) || index.IsVerified ? new(true)
         : VerifyAsync(store, map, index, ct);
 
     /// <summary>Returns whether the catalog says that a process with this version of the map has verified the index.</summary>
@@ -50,6 +51,10 @@ internal static class IndexTrust
             {
                 // No host does this in the background. It reads each record once, as the query would without the index.
                 await new IndexVerifier(store, map, index).RunAsync(ct).ConfigureAwait(false);
+                if (index.IsVerified && stored.VerifiedVersion != map.Version)
+                {
+                    await TryNoteAsync(store, map, index, ct).ConfigureAwait(false);
+                }
             }
         }
         catch (LoomException error) when (error.Code == LoomErrorCode.PermissionDenied)
@@ -58,5 +63,18 @@ internal static class IndexTrust
         }
 
         return index.IsVerified;
+    }
+
+    /// <summary>Spares other objects of the map the same check. An application may create one for each request.</summary>
+    private static async Task TryNoteAsync(ILoomStore store, MapIndexes map, IndexLayout index, CancellationToken ct)
+    {
+        try
+        {
+            await new IndexDefinitions(store, map).ChangeAsync(map.Verified(index), ct).ConfigureAwait(false);
+        }
+        catch (LoomException)
+        {
+            // A query must work for a user who may only read, and without a quorum. The next object checks again.
+        }
     }
 }

@@ -21,12 +21,12 @@ public sealed class LoomIndex
 
     /// <summary>
     /// Has the store build this index for the records that the map has, and waits for that, while others go on writing. It
-    /// replaces a stored index of the same name. A map that is registered with <c>AddMap</c> does this by itself. For any
-    /// other, call it once after you have added or changed an index.
+    /// replaces a stored index of the same name. A map object starts a missing build by itself, so call this only to wait for
+    /// the end of a build, or to drop the previous definition in a map that is not registered with <c>AddMap</c>.
     /// </summary>
     /// <remarks>
-    /// It is safe to repeat. Each call first reads all records, to check that this application reads the indexed values
-    /// as they are stored. A build that has begun goes on when the call is cancelled or this process ends.
+    /// It is safe to repeat. If code of the application takes part in a read, each call first checks all records for
+    /// indexed values that it reads differently than they are stored. A build that has begun goes on when the call is cancelled or this process ends.
     /// </remarks>
     /// <returns>How many records the map had when the build began. That is 0 if the index was built before.</returns>
     /// <exception cref="UniqueViolationException">

@@ -7,9 +7,10 @@ namespace Loom.Core.Records;
 /// </summary>
 /// <remarks>
 /// <para>The store keeps all indexes that it knows. Each put names those of its map object (<see cref="Required"/>), so
-/// that it cannot pass before they are defined (rule X6).</para>
+/// that it cannot pass before they are defined (rule X6). It leaves out an index that is not unique if the store has
+/// refused its definition.</para>
 /// <para>Indexes are added while the map is set up. They are fixed from its first write on, so that all writes of one
-/// object name the same indexes.</para>
+/// object keep the same unique indexes.</para>
 /// </remarks>
 /// <param name="name">The name of the map.</param>
 /// <param name="timeout">How long a call may wait for other writers, or for the build of an index.</param>
@@ -22,6 +23,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     private readonly HashSet<string> removed = [];
     private volatile IndexLayout[] all = [];
     private volatile bool isFixed;
+    private volatile byte[]? required;
     private long redefinedAt;
 
     public string Name => name;
@@ -38,7 +40,7 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
 
     /// <summary>
     /// Whether a host has declared this map (<c>AddMap</c>). A declared map stands for a version of the application.
-    /// Its indexes are built in the background, and its writes wait for a unique one.
+    /// The host verifies its indexes in the background, and drops those that it has removed or replaced.
     /// </summary>
     public bool IsDeclared { get; private set; }
 
@@ -64,12 +66,11 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     /// <summary>The indexes that were added so far. A query uses these, and so does not keep others from being added.</summary>
     public IReadOnlyList<IndexLayout> Added => all;
 
-    /// <summary>Returns true for a declared map, at most once in ten seconds. A query then defines a missing index again.</summary>
+    /// <summary>Returns true at most once in ten seconds. A query then defines the indexes that the store lacks.</summary>
     public bool IsDueForRedefinition(DateTimeOffset now)
     {
         long last = Volatile.Read(ref redefinedAt);
-        return IsDeclared
-            && Math.Abs(now.UtcTicks - last) >= 10 * TimeSpan.TicksPerSecond
+        return Math.Abs(now.UtcTicks - last) >= 10 * TimeSpan.TicksPerSecond
             && Interlocked.CompareExchange(ref redefinedAt, now.UtcTicks, last) == last;
     }
 
@@ -118,7 +119,10 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
         removed.Contains(stored.Name) || All.Any(own => own.Name == stored.Name && own.Id != stored.Id);
 
     /// <summary>The bytes with which a put tells the store that it relies on the indexes of this object.</summary>
-    public byte[] Required => field ??= PackedParts.Write(All.Select(index => KeyText.Bytes(index.Id)));
+    public byte[] Required => required ??= IdsOf(All);
+
+    /// <summary>Sets the indexes that further puts name. They must include all unique ones.</summary>
+    public void RelyOn(IEnumerable<IndexLayout> indexes) => required = IdsOf(indexes);
 
     /// <summary>Returns the note that all records have passed the <see cref="IndexVerifier"/> of this map object.</summary>
     public IndexOperation Verified(IndexLayout index) =>
@@ -138,6 +142,9 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
             );
         }
     }
+
+    private static byte[] IdsOf(IEnumerable<IndexLayout> indexes) =>
+        PackedParts.Write(indexes.Select(index => KeyText.Bytes(index.Id)));
 
     private void RequireNewName(string index)
     {

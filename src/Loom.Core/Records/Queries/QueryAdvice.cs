@@ -36,7 +36,7 @@ internal static class QueryAdvice
         string reason = unused.Mismatch switch
         {
             null =>
-                "It is still being built, or lacks a record. `loom map indexes` shows its state. A map that is not registered with AddMap needs one call of RebuildAsync.",
+                "It is still being built, or lacks a record. `loom map indexes` shows its state. If that does not list it, call its RebuildAsync, which builds it or says why it cannot.",
             _ when isForLog => "The application reads other values than are stored. ExplainAsync names the record.",
             var mismatch => mismatch,
         };
