@@ -114,7 +114,7 @@ public partial class LoomMap<TKey, TValue>
 
     /// <summary>
     /// Declares an index with several values for a record, such as its tags. It serves queries that call <c>Contains</c> or
-    /// <c>Any</c> on that list. The values of one record may have 60,000 bytes in all its indexes together.
+    /// <c>Any</c> on that list. The values of one record may have 65,535 bytes in all its indexes together.
     /// </summary>
     /// <param name="name">The name of the index, without a slash.</param>
     /// <param name="select">A stored list, or the keys or values of a dictionary, on which you may call <c>Where</c> and

@@ -7,9 +7,6 @@ namespace Loom.Core.Records;
 // The indexed values of records. They always come from the stored JSON, and never from the application's objects.
 internal sealed partial class MapLayout<TKey, TValue>
 {
-    /// <summary>The size up to which a record stays below <see cref="IndexValues.MaxBytes"/> even if 16 indexes hold all of it.</summary>
-    private const int SmallRecordBytes = 2048;
-
     /// <summary>Translates the lambdas of an index (<see cref="TermTranslator.TranslateIndex"/>), and adds it to the map.</summary>
     /// <exception cref="NotSupportedException">Its values cannot be computed from the stored records.</exception>
     public IndexLayout AddIndex(
@@ -56,6 +53,10 @@ internal sealed partial class MapLayout<TKey, TValue>
     /// <summary>Returns whether a stored value has an older version than the map, so that a read upgrades it.</summary>
     public bool IsOlder(ReadOnlyMemory<byte> stored) => Version > 1 && RecordVersion.Split(stored).Version < Version;
 
+    /// <inheritdoc cref="MapIndexes.ReadsAsStored"/>
+    private bool ReadsAsStored() =>
+        Version == 1 && Shape.Defaults.IsEmpty && format.Serializer is JsonValues<TValue> { OnlyCopiesFields: true };
+
     /// <summary>Returns whether a stored value has exactly these values in an index.</summary>
     private static bool HasValues(IndexLayout index, string id, ReadOnlyMemory<byte> stored, IndexValues values)
     {
@@ -63,26 +64,27 @@ internal sealed partial class MapLayout<TKey, TValue>
         return misfit is null && values.SetEquals(own);
     }
 
-    /// <summary>Returns the values in each index of a record that this process has just serialized.</summary>
-    /// <remarks>The store computes them again, but only this process can compare them with its own code. Where there is
-    /// nothing to compare, the result is empty.</remarks>
+    /// <summary>Evaluates the indexes on a record that this process has just serialized, where the store cannot do that alone.</summary>
+    /// <remarks>The store computes all values, but only this process can compare them with its own code.</remarks>
+    /// <returns>The values in each index, if <c>KeepWritingVersion</c> must keep them. Otherwise none.</returns>
     private IndexValues[] IndexedValuesOf(string id, byte[] bytes)
     {
         IReadOnlyList<IndexLayout> indexes = Indexes.All;
-        bool isLeftToStore = format.Older is null && id.Length + bytes.Length <= SmallRecordBytes;
-        if (indexes.Count == 0 || (isLeftToStore && !indexes.Any(static index => index.NeedsWriterCheck)))
+        IndexValues[] indexed = format.Older is null ? [] : new IndexValues[indexes.Count];
+        for (int i = 0; i < indexes.Count; i++)
         {
-            return [];
-        }
+            if (format.Older is not null)
+            {
+                indexed[i] = Evaluate(indexes[i], id, bytes);
+            }
+            else if (indexes[i].NeedsWriterCheck)
+            {
+                _ = Evaluate(indexes[i], id, bytes);
+            }
 
-        IndexValues[] indexed = new IndexValues[indexes.Count];
-        for (int i = 0; i < indexed.Length; i++)
-        {
-            indexed[i] = Evaluate(indexes[i], id, bytes);
             indexes[i].RequireNamedEnums(id, bytes);
         }
 
-        RequireSmall(id, indexed);
         return indexed;
     }
 
@@ -119,7 +121,7 @@ internal sealed partial class MapLayout<TKey, TValue>
             throw IndexErrors.CannotIndex(RecordPrefix + id, reason);
         }
 
-        RequireSmall(id, [read]);
+        IndexErrors.ThrowIfTooLarge(RecordPrefix + id, read.Bytes);
         return HasValues(index, id, record.Value, read)
             ? read
             : throw IndexErrors.ReadsOtherValue(Indexes, index, RecordPrefix + id);
@@ -150,14 +152,6 @@ internal sealed partial class MapLayout<TKey, TValue>
             {
                 throw IndexErrors.DiffersInOlderVersion(Indexes, Indexes.All[i]);
             }
-        }
-    }
-
-    private void RequireSmall(string id, IndexValues[] values)
-    {
-        if (values.Sum(static one => one.Bytes) is > IndexValues.MaxBytes and var bytes)
-        {
-            throw IndexErrors.TooLarge(RecordPrefix + id, bytes);
         }
     }
 }

@@ -50,6 +50,7 @@ internal sealed partial class MapLayout<TKey, TValue> : ITypedMap
         Indexes = new MapIndexes(name, options.ContentionTimeout, id => ReadKey(id)!)
         {
             Shape = new(name, DescribeClasses, options.ChecksShape),
+            ReadsAsStored = ReadsAsStored,
         };
         VersionKey = Indexes.Keys.Version;
         recordPrefixBytes = Indexes.Keys.Record([]);

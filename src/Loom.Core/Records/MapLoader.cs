@@ -141,12 +141,35 @@ internal sealed class MapLoader<TKey, TValue>(
     private ValueTask<KeyValue?[]> ReadAsync(LoomTransaction t, List<(string Id, NewRecord Next)> batch) =>
         t.Reader.ForQuery().GetManyAsync(batch.Select(one => map.KeyOf(one.Id)).Append(map.VersionKey), default, ct);
 
+    /// <summary>Sends a batch without a read. The store tests that its records are new, unless the load overwrites.</summary>
+    private async ValueTask<bool> TrySendBlindAsync(List<(string Id, NewRecord Next)> batch)
+    {
+        if (!map.Shape.Allows(writer.Store, ShapeUse.Write) || BlindPuts.ConditionOf(map, writer.Store) is not { } allowed)
+        {
+            return false;
+        }
+
+        List<Operation> puts = batch.ConvertAll(one => map.WriteOf(one.Id, one.Next, LeaseId.None));
+        List<Compare> conditions = [allowed];
+        if (!overwrites)
+        {
+            conditions.AddRange(puts.Cast<PutOperation>().Select(put => LowLevel.Conditions.Missing(put.Key)));
+        }
+
+        return await BlindPuts.TrySendAsync(writer, map.Indexes, new(conditions, puts, []), ct).ConfigureAwait(false)
+            is not null;
+    }
+
     private async Task SendAsync(List<(string Id, NewRecord Next)> batch)
     {
         try
         {
-            CommitLoop loop = writer.Loop with { Timeout = map.Indexes.Timeout };
-            await loop.RunAsync((LoomTransaction t) => WriteAsync(t, batch), ct).ConfigureAwait(false);
+            if (!await TrySendBlindAsync(batch).ConfigureAwait(false))
+            {
+                CommitLoop loop = writer.Loop with { Timeout = map.Indexes.Timeout };
+                await loop.RunAsync((LoomTransaction t) => WriteAsync(t, batch), ct).ConfigureAwait(false);
+            }
+
             stored += batch.Count;
         }
         catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code) && batch.Count > 1)

@@ -154,19 +154,12 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             await map.Shape.CheckWriteAsync(writer.Store, pauseAfter: null, ct).ConfigureAwait(false);
         }
 
-        if (map.Version == 1 && next.Origin is null && map.Shape.SeenIn(writer.Store) is { AllowsBlindPut: true } seen)
+        if (next.Origin is null && BlindPuts.ConditionOf(map, writer.Store) is { } allowed)
         {
-            Transaction put = new([seen.Key.IsUnchanged(map.VersionKey)], [map.WriteOf(id, next, lease)], []);
-            try
+            Transaction put = new([allowed], [map.WriteOf(id, next, lease)], []);
+            if (await BlindPuts.TrySendAsync(writer, map.Indexes, put, ct).ConfigureAwait(false) is { } revision)
             {
-                if (await writer.Keys.TransactAsync(put, ct).ConfigureAwait(false) is { Succeeded: true } result)
-                {
-                    return result.Revision;
-                }
-            }
-            catch (LoomException refusal) when (IndexRefusal.Is(refusal))
-            {
-                // Nothing was applied. The commit below finds the cause, and fixes it if it can.
+                return revision;
             }
         }
 

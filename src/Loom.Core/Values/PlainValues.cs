@@ -45,6 +45,14 @@ internal sealed class PlainValues(JsonSerializerOptions options)
     /// </summary>
     public static Func<object, bool> For(JsonTypeInfo type) => new PlainValues(type.Options).RuleOf(type.Type);
 
+    /// <summary>Returns whether reading any JSON as this type only copies values into fields, at each depth.</summary>
+    public static bool AreReadAsStored(JsonTypeInfo type)
+    {
+        PlainValues plain = new(type.Options);
+        _ = plain.RuleOf(type.Type);
+        return !plain.rules.ContainsValue(Never);
+    }
+
     /// <summary>
     /// Returns whether keys of this type, in a dictionary or a set, are certain to survive JSON serialization. Two such
     /// keys are equal exactly if their JSON is.

@@ -1,4 +1,4 @@
-using System.Numerics;
+using Loom.Core.Model;
 
 namespace Loom.Store.Mvcc;
 
@@ -15,10 +15,10 @@ namespace Loom.Store.Mvcc;
 internal readonly record struct TailValue(byte Slot, ReadOnlyMemory<byte> Value) : IComparable<TailValue>
 {
     /// <summary>The max size of a tail, whose length is stored in 16 bits.</summary>
-    public const int MaxTailBytes = ushort.MaxValue;
+    public const int MaxTailBytes = IndexValues.MaxBytes;
 
     /// <summary>The bytes that this value takes in a tail.</summary>
-    public int Bytes => 2 + (BitOperations.Log2((uint)Value.Length) / 7) + Value.Length;
+    public int Bytes => IndexValues.BytesOf(Value.Length);
 
     /// <summary>Encodes sorted values as a tail.</summary>
     public static byte[] Write(List<TailValue> values)

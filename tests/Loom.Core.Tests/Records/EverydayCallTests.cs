@@ -160,7 +160,7 @@ internal sealed class EverydayCallTests
         Assert.That(store.Entries("articles"), Has.Length.EqualTo(1000));
         Assert.That(
             () => articles.PutAsync(1, [.. Enumerable.Range(0, 10_000)]),
-            Refused(LoomErrorCode.RequestTooLarge).And.Message.Contains("60,000")
+            Refused(LoomErrorCode.RequestTooLarge).And.Message.Contains("65,535")
         );
     }
 

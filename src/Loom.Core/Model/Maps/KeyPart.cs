@@ -17,6 +17,7 @@ internal static class KeyPart
     /// </summary>
     public const string Null = "\u0001";
 
+    // The round-trip format "O" writes the same for a time in UTC, and is several times faster.
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'";
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
@@ -62,12 +63,10 @@ internal static class KeyPart
             bool flag => flag ? "true" : "false",
             Guid guid => guid.ToString("D"),
             DateOnly day => day.ToString("O", Invariant),
-            DateTimeOffset time => time.UtcDateTime.ToString(TimeFormat, Invariant),
+            DateTimeOffset time => time.UtcDateTime.ToString("O", Invariant),
             // An unspecified time counts as UTC: its entry must not depend on the zone of the process.
-            DateTime time => (time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).ToString(
-                TimeFormat,
-                Invariant
-            ),
+            DateTime { Kind: DateTimeKind.Local } time => time.ToUniversalTime().ToString("O", Invariant),
+            DateTime time => DateTime.SpecifyKind(time, DateTimeKind.Utc).ToString("O", Invariant),
             decimal number => WriteDecimal(number),
             double number => WriteDouble(number),
             float number => WriteDouble(number),
@@ -86,6 +85,14 @@ internal static class KeyPart
         byte[] digits = new byte[20];
         _ = number.TryFormat(digits, out _, "d20", Invariant);
         return digits;
+    }
+
+    /// <summary>Returns what <see cref="Write"/> makes of a time in UTC, in UTF-8.</summary>
+    public static byte[] WriteTime(long ticks)
+    {
+        byte[] text = new byte[28];
+        _ = new DateTime(ticks, DateTimeKind.Utc).TryFormat(text, out _, "O", Invariant);
+        return text;
     }
 
     public static object Read(Type type, string text) =>

@@ -112,6 +112,11 @@ internal static class StoredScalars
             return KeyPart.WriteUnsigned(checked((ulong)value.Integer));
         }
 
+        if (value.Kind == ScalarKind.Time)
+        {
+            return KeyPart.WriteTime(value.Ticks);
+        }
+
         if (value.Kind == ScalarKind.Guid)
         {
             byte[] text = new byte[36];
@@ -127,7 +132,6 @@ internal static class StoredScalars
             ScalarKind.Decimal => value.Decimal,
             ScalarKind.Double => value.Double,
             ScalarKind.Date => DateOnly.FromDateTime(value.Clock),
-            ScalarKind.Time => new DateTime(value.Ticks),
             ScalarKind.Duration => new TimeSpan(value.Ticks),
             ScalarKind.TimeOfDay => new TimeOnly(value.Ticks),
             ScalarKind.Text => ScalarText.Format(value),

@@ -252,6 +252,11 @@ internal sealed class CommitCall : IDisposable
         {
             await ResolveAsync(commit, transaction, refusal).ConfigureAwait(false);
         }
+        catch (LoomException refusal) when (Refusals.AsksForLess(refusal.Code))
+        {
+            IndexRefusal.ThrowIfValuesAreTooLarge(transaction, commit.Maps);
+            throw;
+        }
         catch (LoomException refusal)
             when (refusal.Code == LoomErrorCode.LeaseNotFound
                 && commit.Leases is not null

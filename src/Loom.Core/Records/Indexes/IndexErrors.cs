@@ -120,14 +120,20 @@ internal static class IndexErrors
             $"The index '{index.Name}' of the map '{map.Name}' was dropped during its build. If you still need it, call RebuildAsync again."
         );
 
-    public static LoomException TooLarge(string record, long bytes) =>
-        new(
-            LoomErrorCode.RequestTooLarge,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"The record {KeyText.Show(record)} has {bytes:N0} bytes of values in its indexes, and at most {IndexValues.MaxBytes:N0} are accepted. Nothing was applied. Index a shorter value, such as a hash, or keep the items of a long list in a map of their own."
-            )
-        );
+    /// <summary>Throws RequestTooLarge if the indexed values of a record have more bytes than the store accepts.</summary>
+    public static void ThrowIfTooLarge(string record, long bytes)
+    {
+        if (bytes > IndexValues.MaxBytes)
+        {
+            throw new LoomException(
+                LoomErrorCode.RequestTooLarge,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The record {KeyText.Show(record)} has {bytes:N0} bytes of values in its indexes, and at most {IndexValues.MaxBytes:N0} are accepted. Nothing was applied. Index a shorter value, such as a hash, or keep the items of a long list in a map of their own."
+                )
+            );
+        }
+    }
 
     private static UniqueViolationException Violation(
         string message,

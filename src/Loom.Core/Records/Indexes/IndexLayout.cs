@@ -31,13 +31,12 @@ internal sealed class IndexLayout(
     public string Id { get; } = definition.Id;
 
     /// <summary>
-    /// Whether a writer must evaluate the index on each record. That is so if the application's code takes part, if a list makes
-    /// the values large, or if the store would accept a record that then puts the index out of use.
+    /// Whether a writer must evaluate the index on each record. That is so if the application's code takes part, or if the
+    /// store would accept a record that then puts the index out of use.
     /// </summary>
     public bool NeedsWriterCheck { get; } =
         checks.Count > 0
         || UniqueEnumsOf(definition).Any()
-        || definition.Selector.Each is not null
         || definition.Selector.Has(term => term.Kind == TermKind.RequiredMember);
 
     /// <summary>Computes a record's values in this index from its id and its JSON (<see cref="SelectorRun"/>).</summary>

@@ -31,6 +31,24 @@ internal sealed class IndexRefusal(ILoomStore store, MapIndexes map, Transaction
             ) || transaction.Written().Exists(range => MapKeys.PartOf(range.Start.Span, out _) == MapPart.Fill);
 
     /// <summary>
+    /// Explains why the store has refused a transaction as too large or too expensive, if the indexed values of one record
+    /// are the cause. Otherwise it returns.
+    /// </summary>
+    public static void ThrowIfValuesAreTooLarge(Transaction refused, IEnumerable<MapIndexes> maps)
+    {
+        foreach (MapIndexes map in maps)
+        {
+            foreach (PutOperation put in refused.Puts().Where(put => map.Keys.Records.Contains(put.Key.Span)))
+            {
+                long bytes = map.All.Sum(index =>
+                    new IndexValues(index.Definition.ValuesOf(map.Keys.IdOf(put.Key).Span, put.Value, out _)).Bytes
+                );
+                IndexErrors.ThrowIfTooLarge(KeyText.Of(put.Key), bytes);
+            }
+        }
+    }
+
+    /// <summary>
     /// Fixes the cause for which the store has refused a commit because of this map's indexes, or throws an error that
     /// explains it. It returns if another attempt may succeed, or if this map was not the cause.
     /// </summary>

@@ -31,6 +31,13 @@ internal sealed class IndexVerifier(ILoomStore store, MapIndexes map, IndexLayou
     /// <summary>Checks the next page of records, and returns false at a difference.</summary>
     public async Task<bool> TryPageAsync(CancellationToken ct)
     {
+        // No record can differ then. A member that a record lacks has the default that the definition names, or no value.
+        if (!index.RunsCode && map.ReadsAsStored())
+        {
+            Finish();
+            return true;
+        }
+
         RangeQuery query = new(rest!.Value) { Limit = PageRecords };
         RangeResult page = await Scan.StepAsync(new(store), query, ReadConsistency.Local, ct).ConfigureAwait(false);
         if (page.KeyValues.Select(MismatchOf).FirstOrDefault(found => found is not null) is { } mismatch)
@@ -42,11 +49,17 @@ internal sealed class IndexVerifier(ILoomStore store, MapIndexes map, IndexLayou
         rest = Scan.After(query, page)?.Range;
         if (IsDone)
         {
-            index.Mismatch = null;
-            index.IsVerified = true;
+            Finish();
         }
 
         return true;
+    }
+
+    private void Finish()
+    {
+        rest = null;
+        index.Mismatch = null;
+        index.IsVerified = true;
     }
 
     private string? MismatchOf(KeyValue record)

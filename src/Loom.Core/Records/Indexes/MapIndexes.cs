@@ -33,6 +33,9 @@ internal sealed class MapIndexes(string name, TimeSpan timeout, Func<string, obj
     /// <summary>The check that the classes of the map object fit the stored records.</summary>
     public required ShapeGuard Shape { get; init; }
 
+    /// <summary>Returns whether a read of a record only copies its stored values into fields, and runs no code of the application.</summary>
+    public Func<bool> ReadsAsStored { get; init; } = static () => false;
+
     public TimeSpan Timeout => timeout;
 
     /// <summary>The version of the records that the map object writes.</summary>

@@ -47,6 +47,13 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
     /// <summary>The serializer's description of the JSON: which members it has, and under which names.</summary>
     public JsonTypeInfo Contract => type;
 
+    /// <summary>Whether a read is known to run no code of the application, and to convert no former type.</summary>
+    public bool OnlyCopiesFields
+    {
+        get => field && (names?.AllTypes() ?? []).All(one => one.Type.Properties.All(HasOneType));
+        init;
+    }
+
     public ValueShape Shape => JsonShapes.Of(type);
 
     public JsonMemberNames? Names => names;
@@ -55,7 +62,7 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
     public string[] ObjectionsToRecord => field ??= ObjectionsTo(names, isRecord: true);
 
     /// <summary>The same serializer for a map that checks its shape.</summary>
-    public JsonValues<T> WithShape => field ??= looksForRenames ? new(type, Format, hasShape: true) : this;
+    public JsonValues<T> WithShape => field ??= looksForRenames ? new(type, Format, hasShape: true) { OnlyCopiesFields = OnlyCopiesFields } : this;
 
     private JsonTypeInfo<T> Strict => field ??= StrictJson.Of(type);
 
@@ -143,6 +150,8 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
 
     private static string[] ObjectionsTo(JsonMemberNames? names, bool isRecord) =>
         [.. (names?.AllTypes() ?? []).SelectMany(one => PrivateFields.Objections(one.Type, isRecord)).Distinct()];
+
+    private static bool HasOneType(JsonPropertyInfo member) => FormerTypes.Of(member) is null;
 
     private static string NameOf(JsonPropertyInfo member) =>
         $"{TypeFacts.NameOf(member.DeclaringType)}.{JsonFaults.NameOf(member)}";

@@ -38,7 +38,10 @@ internal static class StoreJson
             if (options is null)
             {
                 JsonTypeInfo<T> byDefault = Find<T>(JsonDefaults.Options)!;
-                return new JsonValues<T>(byDefault, PlainValues.For(byDefault));
+                return new JsonValues<T>(byDefault, PlainValues.For(byDefault))
+                {
+                    OnlyCopiesFields = PlainValues.AreReadAsStored(byDefault),
+                };
             }
 
             options = JsonDefaults.Extend(options);
