@@ -8,8 +8,8 @@ namespace Loom;
 public sealed class LoomMapOptions
 {
     /// <summary>
-    /// How long a write may wait behind other callers and retry after conflicts, and how long a call of a declared map
-    /// waits for the build of an index. The default is 30 s. It must be more than 0 and at most a day. It never ends an
+    /// How long a write may wait behind other callers and retry after conflicts, and how long it
+    /// waits for the build of a unique index. The default is 30 s. It must be more than 0 and at most a day. It never ends an
     /// attempt that is under way.
     /// </summary>
     public TimeSpan ContentionTimeout { get; set; } = CommitLoop.DefaultTimeout;

@@ -144,7 +144,10 @@ internal sealed class MapLoader<TKey, TValue>(
     /// <summary>Sends a batch without a read. The store tests that its records are new, unless the load overwrites.</summary>
     private async ValueTask<bool> TrySendBlindAsync(List<(string Id, NewRecord Next)> batch)
     {
-        if (!map.Shape.Allows(writer.Store, ShapeUse.Write) || BlindPuts.ConditionOf(map, writer.Store) is not { } allowed)
+        if (
+            !map.Shape.Allows(writer.Store, ShapeUse.Write)
+            || BlindPuts.ConditionOf(map, writer.Store) is not { } allowed
+        )
         {
             return false;
         }

@@ -268,13 +268,9 @@ internal sealed class MapDefinitionTests
         LoomMap<int, User> map = Plain(store);
         LoomIndex byEmail = map.AddIndex("email", user => user.Email!.ToLowerInvariant(), unique: true);
         LoomQuery<int, User> ann = map.Where(user => user.Email!.ToLowerInvariant() == "ann");
-        Assert.That(await ann.KeysPassingOverAsync("email"), Is.EqualTo([1]));
-        Assert.That(
-            () => map.PutAsync(3, Ann),
-            Refused(LoomErrorCode.IndexNotBuilt).And.Message.Contains("Lower(_.Email)")
-        );
+        Assert.That(() => map.PutAsync(3, Ann), Refused(LoomErrorCode.UniqueViolation));
 
-        Assert.That(await byEmail.RebuildAsync(), Is.EqualTo(2));
+        await byEmail.RebuildAsync();
         Assert.That(store.Entries("m"), Is.EqualTo(new[] { "email=ann", "email=bob" }));
         Assert.That(await ann.KeysByIndexAsync("email"), Is.EqualTo([1]));
         Assert.That(() => map.PutAsync(3, Ann), Refused(LoomErrorCode.UniqueViolation));
@@ -329,18 +325,11 @@ internal sealed class MapDefinitionTests
     {
         ILoomStore store = SuiteStore.Open();
         ILoomReplica slow = BeforeFirstTransaction(store, async () => await Plain(store).PutAsync(9, Ann));
-        (LoomMap<int, User> map, LoomIndex byAge) = Indexed(slow);
+        LoomMap<int, User> map = Indexed(slow).Map;
         Assert.That(await Indexed(store).Map.OrderBy(user => user.Age).KeysAsync(), Is.Empty);
 
-        Assert.That(
-            () => commits ? slow.CommitAsync(t => t.Put(map, 1, Ann)) : map.PutAsync(1, Ann),
-            Refused(LoomErrorCode.IndexNotBuilt)
-        );
-        Assert.That(await map.OrderBy(user => user.Age).KeysPassingOverAsync("age"), Is.EqualTo([9]));
-        Assert.That((await map.OrderBy(user => user.Age).ExplainAsync()).Advice, Does.Contain("RebuildAsync"));
-        await byAge.RebuildAsync();
-        await map.PutAsync(1, Ann);
-        Assert.That(await map.OrderBy(user => user.Age).KeysByIndexAsync("age"), Is.EqualTo(new[] { 1, 9 }));
+        await (commits ? slow.CommitAsync(t => t.Put(map, 1, Ann)) : map.PutAsync(1, Ann));
+        Assert.That(await map.OrderBy(user => user.Age).KeysOnceIndexedAsync("age"), Is.EqualTo(new[] { 1, 9 }));
     }
 
     [Test]
@@ -350,7 +339,11 @@ internal sealed class MapDefinitionTests
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         await Plain(store).PutAsync(1, Ann);
         await Plain(store).PutAsync(2, new User("bob", 1));
-        LoomMap<int, User> map = Plain(store);
+        LoomMap<int, User> map = new(
+            store,
+            "m",
+            new LoomMapOptions { ContentionTimeout = TimeSpan.FromMilliseconds(300) }
+        );
 
         // Only a leader builds.
         node.Leader = MemberId.None;

@@ -314,6 +314,7 @@ internal sealed class UpdateInStepsTests
         );
         Assert.That(await people.WithAge(1).CountAsync(), Is.EqualTo(5));
 
+        await next.DropIndexAsync("notes");
         await store.CorrectAsync("people", 30, """{"Email":"u30","Age":1,"Notes":7}""");
         Assert.That(
             () => people.Map.UpdateInStepsAsync(user => user, LoomUpdate.Idempotent),

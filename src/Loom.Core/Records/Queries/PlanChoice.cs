@@ -20,6 +20,9 @@ internal sealed class PlanChoice(QuerySource source)
     /// <summary>The indexes that might have served, but cannot be used now.</summary>
     public IReadOnlyList<IndexLayout> PassedOver => passedOver;
 
+    /// <summary>The last error with which the store has refused to count the range of an index, or null.</summary>
+    public LoomException? Refusal { get; private set; }
+
     private MapIndexes Map => source.Map.Indexes;
 
     /// <summary>Returns whether an error of a read concerns only its index, so that another plan may succeed.</summary>
@@ -113,6 +116,7 @@ internal sealed class PlanChoice(QuerySource source)
         }
         catch (LoomException error) when (IsOfIndex(error))
         {
+            Refusal = error;
             return double.MaxValue;
         }
     }

@@ -274,6 +274,11 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
                     .Reader.CheckShapeAsync(source.Map.Indexes.Shape, hasRecord: false, ct)
                     .ConfigureAwait(false);
                 plan = await choice.ChooseAsync(query, ct).ConfigureAwait(false);
+                if (choice.Refusal is { } refusal)
+                {
+                    await RedefineAsync(refusal, ct).ConfigureAwait(false);
+                }
+
                 Last = (query, plan);
                 if (!IsTrial)
                 {
@@ -299,7 +304,7 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
         }
     }
 
-    /// <summary>Brings back an index that another release has dropped. A service that never writes would go on without it.</summary>
+    /// <summary>Defines an index that is new, or that another release has dropped. A service that never writes would go on without it.</summary>
     private async ValueTask RedefineAsync(LoomException refusal, CancellationToken ct)
     {
         MapIndexes map = source.Map.Indexes;

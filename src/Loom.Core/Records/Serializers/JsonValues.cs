@@ -62,7 +62,8 @@ internal sealed class JsonValues<T> : ILoomSerializer<T>, IKeepsUnknown, ITestsI
     public string[] ObjectionsToRecord => field ??= ObjectionsTo(names, isRecord: true);
 
     /// <summary>The same serializer for a map that checks its shape.</summary>
-    public JsonValues<T> WithShape => field ??= looksForRenames ? new(type, Format, hasShape: true) { OnlyCopiesFields = OnlyCopiesFields } : this;
+    public JsonValues<T> WithShape =>
+        field ??= looksForRenames ? new(type, Format, hasShape: true) { OnlyCopiesFields = OnlyCopiesFields } : this;
 
     private JsonTypeInfo<T> Strict => field ??= StrictJson.Of(type);
 
