@@ -74,6 +74,8 @@ internal static class CatalogReads
             VerifiedVersion = index.VerifiedVersion,
             Problem = index.Problem.Length == 0 ? null : Encoding.UTF8.GetString(index.Problem),
             Duplicates = index.Entries!.Duplicates,
-            UnknownRecords = index.Entries.Count(MapKeys.UnknownValue.Span, state.Revision),
+
+            // The catalog may be newer than the view's revision. A built index must not seem to have fewer than its build found.
+            UnknownRecords = index.Entries.Count(MapKeys.UnknownValue.Span, Math.Max(state.Revision, index.BuiltAt)),
         };
 }
