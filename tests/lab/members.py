@@ -115,7 +115,7 @@ class Members:
         return {host: "next" if old else "first"}
 
     def raise_level(self):
-        self.ask("set", "feature-level", "3", group="config"); self.raised = True
+        self.ask("set", "feature-level", "4", group="config"); self.raised = True
 
     def finish_upgrade(self):
         """Upgrades the members that are left, and raises the level."""

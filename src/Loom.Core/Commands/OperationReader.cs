@@ -218,7 +218,7 @@ internal static class OperationReader
     private static IndexOperation ReadIndexOperation(ref SliceReader reader)
     {
         Expect(ref reader, 7, "index operation");
-        IndexAction action = (IndexAction)ReadChoice(ref reader, 0, (int)IndexAction.IndexRecord, "action on an index");
+        IndexAction action = (IndexAction)ReadChoice(ref reader, 0, (int)IndexAction.Fill, "action on an index");
         return new(action, Map: ReadBytes(ref reader), Index: ReadBytes(ref reader))
         {
             Text = ReadBytes(ref reader),

@@ -15,11 +15,14 @@ internal static class FeatureLevel
     /// </summary>
     public const int First = 1;
 
-    /// <summary>The level of all formats and rules that are newer than Loom 0.9.</summary>
+    /// <summary>From this level on, the grant of a lease may have a deadline.</summary>
     public const int Second = 2;
 
+    /// <summary>From this level on, a step of an index's build carries the values that the leader has computed.</summary>
+    public const int Third = 3;
+
     /// <summary>The newest real level of this build. A new cluster starts at it.</summary>
-    public const int Latest = Second;
+    public const int Latest = Third;
 
     /// <summary>
     /// A level that no build has. Tests upgrade to it, to prove that the next upgrade will work.
@@ -47,6 +50,7 @@ internal static class FeatureLevel
         level switch
         {
             Second => 0x40bd86cad3fb3052,
+            Third => 0x2fae717611dcf4c2,
             _ => 0,
         };
 }

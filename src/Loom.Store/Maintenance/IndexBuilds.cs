@@ -2,17 +2,20 @@ using Loom.Core.Diagnostics;
 using Loom.Core.Model;
 using Loom.Core.Runtime;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
+using Loom.Store.State;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Maintenance;
 
 /// <summary>Builds new indexes and deletes the fill keys of dropped ones, while this member leads (rule X7).</summary>
 /// <remarks>
-/// It only chooses the next records, and proposes one small step at a time. Apply does the work and keeps the progress in
-/// the catalog, so the next leader continues where this one has stopped.
+/// It computes the values of the next records, and proposes one small step at a time. Apply stores them, and keeps the progress
+/// in the catalog, so the next leader continues where this one has stopped.
 /// </remarks>
 /// <param name="node">The replica's Raft node.</param>
 /// <param name="machine">The replica's state machine.</param>
@@ -29,10 +32,6 @@ internal sealed class IndexBuilds(
     CancellationToken stop
 )
 {
-    // Other writes wait while a step is applied. One of this size takes a few milliseconds.
-    private const int StepRecords = 256;
-    private const int StepBytes = 256 << 10;
-
     private const string NoRoom =
         "The data takes nine tenths of the quota, or of the leader's memory for keys, and the rest is kept for the application's writes. Delete data, give the members more memory, or run: loom config set quota SIZE.";
 
@@ -72,12 +71,14 @@ internal sealed class IndexBuilds(
 
     private async Task RunAsync()
     {
+        BuildScans scans = new(machine);
         while (NextRound() is { } work)
         {
+            scans.KeepOnly(Array.FindAll(work, static index => index is { IsDropped: false, Problem: [] }));
             bool hasAdvanced = work.Length == 0;
             foreach (CatalogIndex index in work)
             {
-                hasAdvanced |= await TryStepAsync(index).ConfigureAwait(false);
+                hasAdvanced |= await TryStepAsync(index, scans).ConfigureAwait(false);
             }
 
             await Task.Delay(hasAdvanced ? TimeSpan.Zero : RetryAfter, stop)
@@ -102,14 +103,15 @@ internal sealed class IndexBuilds(
     }
 
     /// <summary>Takes a step, unless a replica must catch up first. Returns false if the next try needs a pause.</summary>
-    private async Task<bool> TryStepAsync(CatalogIndex index)
+    private async Task<bool> TryStepAsync(CatalogIndex index, BuildScans scans)
     {
         try
         {
             stop.ThrowIfCancellationRequested();
             if (!index.IsDropped)
             {
-                return await TryBuildAsync(index, index.Problem.Length > 0 ? 1 : StepRecords).ConfigureAwait(false);
+                return await TryBuildAsync(index, index.Problem.Length > 0 ? 1 : BuildSteps.MaxRecords, scans)
+                    .ConfigureAwait(false);
             }
 
             if (await pace.TryWaitAsync(stop).ConfigureAwait(false))
@@ -119,14 +121,15 @@ internal sealed class IndexBuilds(
 
             return true;
         }
-        catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
+        catch (Exception exception)
+            when (exception is LoomException or RaftException or RecordGoneException or OperationCanceledException)
         {
             log.LogDebug(StoreEvents.MaintenanceRetried, exception, "A step for an index will be tried again");
             return false;
         }
     }
 
-    private async Task<bool> TryBuildAsync(CatalogIndex index, int records)
+    private async Task<bool> TryBuildAsync(CatalogIndex index, int records, BuildScans scans)
     {
         if (!room.HasSpareRoom())
         {
@@ -134,25 +137,23 @@ internal sealed class IndexBuilds(
             return false;
         }
 
-        KeyPage page = new(records, StepBytes);
-        machine.Current.View.Visit(index.Unbuilt, 0, ref page);
-
         // A last step does not wait, so the index of a small map is built even while that of a large one is held.
-        if (page.Next is not null && !await pace.TryWaitAsync(stop).ConfigureAwait(false))
+        bool isLarge = BuildSteps.MayLeaveRecords(index, machine.Current.View, records);
+        if (isLarge && !await pace.TryWaitAsync(stop).ConfigureAwait(false))
         {
             return true;
         }
 
+        IndexOperation step;
         try
         {
-            await ProposeAsync(
-                    new(IndexAction.Build, index.Map.Name, index.IdBytes) { Records = page.Within(index.Unbuilt) }
-                )
+            step = await StepOfAsync(index, records, isLarge && records == BuildSteps.MaxRecords ? scans : null)
                 .ConfigureAwait(false);
+            await ProposeAsync(step).ConfigureAwait(false);
         }
         catch (LoomException refusal) when (NeedsOperator(refusal.Code) && records > 1)
         {
-            return await TryBuildAsync(index, records / 4).ConfigureAwait(false);
+            return await TryBuildAsync(index, records / 4, scans).ConfigureAwait(false);
         }
         catch (LoomException refusal) when (NeedsOperator(refusal.Code))
         {
@@ -160,12 +161,37 @@ internal sealed class IndexBuilds(
             return false;
         }
 
-        if (page.Next is null)
+        if (step.Records.Covers(index.Unbuilt))
         {
             LogEnd(index);
         }
 
         return true;
+    }
+
+    private async ValueTask<IndexOperation> StepOfAsync(CatalogIndex index, int records, BuildScans? scans)
+    {
+        if (node.Status.FeatureLevel < FeatureLevel.Third)
+        {
+            return BuildSteps.WithoutValues(index, machine.Current.View, records);
+        }
+
+        BuildScan? scan = scans is null ? null : await scans.AheadOfAsync(index, stop).ConfigureAwait(false);
+        return await ColdReads.RunAsync(machine.Current, WithValues, stop).ConfigureAwait(false);
+
+        IndexOperation WithValues(StateGeneration state)
+        {
+            ReadView view = state.View;
+            try
+            {
+                return BuildSteps.WithValues(index, view, records, scan);
+            }
+            catch (RecordGoneException gone) when (state.CompactRevision <= view.Revision)
+            {
+                // No compaction explains that, so another try would not help.
+                throw RecordCodec.Malformed(gone.At, "is missing");
+            }
+        }
     }
 
     private void LogEnd(CatalogIndex index)

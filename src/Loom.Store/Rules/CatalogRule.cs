@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Raft.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
@@ -26,9 +27,14 @@ internal static class CatalogRule
             (IndexAction.Define, null) => Define(operation, state),
             (IndexAction.SetShape, _) => SetShape(operation, state),
             (IndexAction.Sweep, _) => Sweep(operation, state),
+            (IndexAction.Fill, _) when state.Level < FeatureLevel.Third => LoomErrorCode.InvalidRequest,
             (_, null) or (IndexAction.Define, _) => 0,
             (IndexAction.Drop, _) => Drop(index, state),
-            (IndexAction.Build or IndexAction.IndexRecord, _) => IndexBuildRule.Stage(index, operation.Records, state),
+            (IndexAction.Build or IndexAction.Fill or IndexAction.IndexRecord, _) => IndexBuildRule.Stage(
+                index,
+                operation,
+                state
+            ),
             (IndexAction.NoteUse, _) => Set(index with { UsedAt = Math.Max(index.UsedAt, state.Date) }, state),
             (IndexAction.NoteProblem, _) => NoteProblem(index, operation.Text, state),
             (IndexAction.NoteVerified, _) => Set(

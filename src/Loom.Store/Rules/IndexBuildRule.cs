@@ -8,13 +8,12 @@ namespace Loom.Store.Rules;
 /// <remarks>
 /// A new version of such a record would change its revision, and wake its watches and subscriptions. So its values go into
 /// the tail of a <i>fill key</i>, which the record's next put or its delete removes again.
+/// <para>The leader computes the values, and sends them with the step (<see cref="FillLines"/>). Apply reads the records only
+/// for a step below feature level 3, and for a single record that a writer wants indexed early.</para>
 /// </remarks>
 internal static class IndexBuildRule
 {
     private const int PageKeys = 256;
-
-    /// <summary>The max work of a selector on one record. It is the same in any step, whatever that step's budget is.</summary>
-    private const long MaxRecordWork = WorkBudget.MinBytes / 4;
 
     // The exception of a record that cannot be read passes each level of the selector, and a deep one has a long definition.
     private const int UnwindPerDefinitionByte = 16;
@@ -42,21 +41,65 @@ internal static class IndexBuildRule
     }
 
     /// <summary>Stages the step. Returns the code of a refusal, or 0.</summary>
-    public static LoomErrorCode Stage(CatalogIndex index, KeyRange records, StagedView state)
+    public static LoomErrorCode Stage(CatalogIndex index, IndexOperation step, StagedView state)
     {
         if (index.IsBuilt)
         {
             return 0;
         }
 
-        foreach (KeyValue record in Read(records, state))
+        LoomErrorCode refusal =
+            step.Action == IndexAction.Fill ? FillAsGiven(index, step, state) : ReadAndFill(index, step.Records, state);
+        return refusal != 0 ? refusal : Advance(index, step.Records, state);
+    }
+
+    /// <summary>Gives each older record of the range the values that the step has for exactly its version.</summary>
+    /// <remarks>
+    /// Since the leader has read them, records may have been put or deleted, but none can have become older than the index.
+    /// So a line may be left over, and none is missing, unless the index was dropped and defined again meanwhile.
+    /// </remarks>
+    private static LoomErrorCode FillAsGiven(CatalogIndex index, IndexOperation step, StagedView state)
+    {
+        state.Meter.Charge(8L * step.Text.Length);
+        OlderRecords older = new(index, [], state.Meter);
+        state.Visit(step.Records, 0, ref older);
+        FillLines lines = new(step.Text, index.Slot);
+        foreach ((byte[] key, RecordKey at) in older.Found)
         {
-            if (record.ModRevision.Number <= index.DefinedAt && !TryFill(index, record, state))
+            if (lines.SkipTo(at) is not { } values)
+            {
+                return LoomErrorCode.InvalidRequest;
+            }
+
+            byte[] fillKey = index.FillKey(index.Map.IdOf(key).Span);
+            if (!state.TryGetHead(fillKey, out _) && !TryFill(index, key, fillKey, values, state))
             {
                 return LoomErrorCode.RequestTooLarge;
             }
         }
 
+        return 0;
+    }
+
+    private static LoomErrorCode ReadAndFill(CatalogIndex index, KeyRange records, StagedView state)
+    {
+        foreach (KeyValue record in Read(records, state).Where(one => one.ModRevision.Number <= index.DefinedAt))
+        {
+            byte[] fillKey = index.FillKey(index.Map.IdOf(record.Key).Span);
+            if (
+                !state.TryGetHead(fillKey, out _)
+                && !TryFill(index, record.Key, fillKey, TryCompute(index, record, state.Meter), state)
+            )
+            {
+                return LoomErrorCode.RequestTooLarge;
+            }
+        }
+
+        return 0;
+    }
+
+    private static LoomErrorCode Advance(CatalogIndex index, KeyRange records, StagedView state)
+    {
         // Only a step that starts in the finished part extends it. So steps may come twice, and from any leader.
         if (records.IsSingle || !records.Contains(index.Unbuilt.Start.Span))
         {
@@ -77,19 +120,18 @@ internal static class IndexBuildRule
         return CatalogRule.Set(advanced with { Problem = [] }, state);
     }
 
-    /// <summary>Gives a record its fill key, if it has none. Returns false if its id is too long for any entry.</summary>
-    private static bool TryFill(CatalogIndex index, KeyValue record, StagedView state)
+    /// <summary>Gives a record its fill key. Returns false if its id is too long for any entry.</summary>
+    private static bool TryFill(
+        CatalogIndex index,
+        ReadOnlyMemory<byte> record,
+        byte[] key,
+        List<TailValue>? computed,
+        StagedView state
+    )
     {
-        byte[] key = index.FillKey(index.Map.IdOf(record.Key).Span);
-        if (state.TryGetHead(key, out _))
-        {
-            return true;
-        }
-
         // A record that a put could not store must not stop the build, or one such record would keep a unique index from
         // protecting all others. Queries pass the index over, until it is corrected or deleted.
         ReadOnlyMemory<byte> id = index.Map.IdOfFillKey(key);
-        List<TailValue>? computed = TryCompute(index, id, record.Value, state.Meter);
         bool fits = computed is not null && FitBesideOthers(index.Map, record, computed, state);
         List<TailValue> values = fits ? computed! : [new(index.Slot, MapKeys.UnknownValue)];
         if (values.Count > 0)
@@ -97,58 +139,73 @@ internal static class IndexBuildRule
             state.Batch.Put(key, default, create: state.Batch.BeginRevision + 1, version: 1, lease: 0);
             state.Batch.SetTail(state.Batch.Span.Length - 1, TailValue.Write(values));
             state.Batch.Indexes.AddedBytes += WorkBudget.StateBytes(1, RecordCodec.HeaderBytes + key.Length);
-            values.ForEach(value => state.Batch.Indexes.Add(new(index, value.Value, id)));
+            foreach (TailValue value in values)
+            {
+                state.Batch.Indexes.Add(new(index, value.Value, id));
+            }
         }
 
         return fits || RecordValues.Fit([index], id, values);
     }
 
     /// <summary>Returns the values of a record, or null if the selector cannot read it, or needs too much work.</summary>
-    private static List<TailValue>? TryCompute(
-        CatalogIndex index,
-        ReadOnlyMemory<byte> id,
-        ReadOnlyMemory<byte> stored,
-        WorkMeter meter
-    )
+    private static List<TailValue>? TryCompute(CatalogIndex index, KeyValue record, WorkMeter meter)
     {
-        WorkMeter own = new(MaxRecordWork + stored.Length);
-        RecordValues computed = new(own);
-        bool isComputed;
-        try
+        BuildValues own = new(index);
+        List<TailValue>? values = own.TryCompute(record);
+        meter.Charge(own.LastWork);
+        if (values is null)
         {
-            isComputed = computed.Compute([index], id, stored) == 0;
-        }
-        catch (WorkExceededException)
-        {
-            isComputed = false;
+            meter.Charge(
+                Evaluator.ExceptionBytes + Math.Min(MaxUnwindBytes, UnwindPerDefinitionByte * index.Json.Length)
+            );
         }
 
-        meter.Charge(Math.Min(own.Used, own.Budget));
-        if (isComputed)
-        {
-            return computed.Values;
-        }
-
-        meter.Charge(Evaluator.ExceptionBytes + Math.Min(MaxUnwindBytes, UnwindPerDefinitionByte * index.Json.Length));
-        return null;
+        return values;
     }
 
     /// <summary>Returns whether a record stays within the limits with these values and all that it has already.</summary>
-    private static bool FitBesideOthers(MapKeys map, KeyValue record, List<TailValue> added, StagedView state)
+    private static bool FitBesideOthers(
+        MapKeys map,
+        ReadOnlyMemory<byte> record,
+        List<TailValue> added,
+        StagedView state
+    )
     {
         CatalogIndex[] indexes = state.Catalog.Of(map.Name);
-        ReadOnlyMemory<byte> id = map.IdOf(record.Key);
+        ReadOnlyMemory<byte> id = map.IdOf(record);
         List<TailValue> all = [.. added];
-        foreach (
-            ReadOnlyMemory<byte> key in indexes
-                .Select(ReadOnlyMemory<byte> (one) => one.FillKey(id.Span))
-                .Append(record.Key)
-        )
+        foreach (CatalogIndex index in indexes)
         {
-            (long revision, byte[] tail) = state.FindBefore(key.Span);
-            indexes.ReadTail(tail, revision, all);
+            AddValuesOf(index.FillKey(id.Span));
         }
 
+        AddValuesOf(record.Span);
         return RecordValues.Fit(indexes, id, all);
+
+        void AddValuesOf(ReadOnlySpan<byte> key)
+        {
+            (long revision, byte[] tail) = state.FindBefore(key);
+            indexes.ReadTail(tail, revision, all);
+        }
+    }
+
+    /// <summary>Collects the keys and versions of the records that were last put before an index was defined.</summary>
+    private readonly record struct OlderRecords(
+        CatalogIndex Index,
+        List<(byte[] Key, RecordKey At)> Found,
+        WorkMeter Meter
+    ) : IKeyVisitor
+    {
+        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
+        {
+            if (head.At.Main <= Index.DefinedAt)
+            {
+                Meter.Charge(WorkMeter.KeyBytes + key.Length);
+                Found.Add((key.ToArray(), head.At));
+            }
+
+            return true;
+        }
     }
 }

@@ -52,7 +52,10 @@ internal static class RequestChecks
             is TransactionCommand
             {
                 Transaction.Success: [
-                    IndexOperation { Action: IndexAction.Build or IndexAction.Sweep or IndexAction.NoteUse },
+                    IndexOperation
+                    {
+                        Action: IndexAction.Build or IndexAction.Fill or IndexAction.Sweep or IndexAction.NoteUse
+                    },
                     ..,
                 ]
             }

@@ -35,7 +35,8 @@ internal static class SpaceCost
     private static long Of(IndexOperation change) =>
         change.Action switch
         {
-            IndexAction.Define or IndexAction.Build or IndexAction.IndexRecord => PutOverheadBytes + change.Text.Length,
+            IndexAction.Define or IndexAction.Build or IndexAction.Fill or IndexAction.IndexRecord => PutOverheadBytes
+                + change.Text.Length,
             IndexAction.SetShape when !change.Text.IsEmpty => PutOverheadBytes + change.Text.Length,
             _ => 0,
         };

@@ -31,6 +31,7 @@ internal static class GoldenScripts
             ("tokens", Tokens),
             ("import", Import),
             ("indexes", GoldenIndexes.Lifetime),
+            ("fill-steps", GoldenFillSteps.Steps),
             ("catalog", GoldenIndexes.FullCatalog),
             ("selectors", GoldenIndexes.Selectors),
             .. GoldenTerms.Scripts,

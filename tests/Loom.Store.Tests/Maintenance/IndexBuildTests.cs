@@ -1,5 +1,9 @@
 using System.Text;
 using Loom.Core.Model;
+using Loom.Raft.Model;
+using Loom.Store.Commands;
+using Loom.Store.Maintenance;
+using Loom.Store.Mvcc;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -14,15 +18,26 @@ internal sealed class IndexBuildTests
 
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_build_and_a_drop_take_small_steps_and_change_no_record([Values] bool isDefinedAgain)
+    public async Task A_build_and_a_drop_take_small_steps_and_change_no_record(
+        [Values] bool isDefinedAgain,
+        [Values(FeatureLevel.Second, FeatureLevel.Third)] int level
+    )
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        node.Configuration = node.Configuration with { FeatureLevel = level };
         await FillAsync(store);
         IReadOnlyList<KeyValue> before = store.Range(Map.Records).KeyValues;
         long mostWork = 0;
         node.Applied = _ => mostWork = Math.Max(mostWork, store.Replica.Machine.LastWork);
         await store.ApplyAsync(Define);
         await UntilBuiltAsync(store, 2 * Records);
+        Assert.That(
+            ((TransactionCommand)CommandReader.Decode(node.LastPayload))
+                .Transaction.Success.Cast<IndexOperation>()
+                .Single()
+                .Action,
+            Is.EqualTo(level == FeatureLevel.Third ? IndexAction.Fill : IndexAction.Build)
+        );
 
         await store.ApplyAsync(Define with { Action = IndexAction.Drop });
         Assert.That(store.Replica.Machine.Index.Secondary.Bytes, Is.Zero);
@@ -35,7 +50,7 @@ internal sealed class IndexBuildTests
         await Wait.UntilAsync(() => store.Replica.Machine.Index.Secondary.Published.All.All(index => !index.IsDropped));
         await Wait.UntilAsync(() => store.Status.KeyCount == (isDefinedAgain ? 2 : 1) * Records);
         Assert.That(store.Range(Map.Records).KeyValues, Is.EqualTo(before));
-        Assert.That(mostWork, Is.InRange(1, 1 << 20));
+        Assert.That(mostWork, Is.InRange(1, 2 << 20));
     }
 
     [Test]
@@ -84,6 +99,35 @@ internal sealed class IndexBuildTests
     }
 
     [Test]
+    public async Task A_scan_and_a_step_hold_little_memory_however_many_values_the_records_have()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        node.Leader = MemberId.None;
+        await store.TransactAsync(
+            new(
+                [],
+                [.. Enumerable.Range(0, 50).Select(i => RawIndexes.Tagged(Map.Record([(byte)('A' + i)]), tags: 600))],
+                []
+            )
+        );
+        await store.ApplyAsync(Define);
+        ReadView state = store.Replica.Machine.Current.View;
+        CatalogIndex index = state.Catalog.All.Single();
+
+        BuildScan scan = new(index, state, maxBytes: 20_000);
+        Assert.That(scan.ReadSlice(state), Is.True);
+        Assert.That(scan.Bytes, Is.InRange(20_000, 30_000));
+        Assert.That(
+            store.Range(new BuildScan(index, state, maxBytes: 20_000, scan).Records).KeyValues,
+            Has.Count.LessThan(10)
+        );
+        Assert.That(
+            store.Range(BuildSteps.WithValues(index, state, BuildSteps.MaxRecords, scan).Records).KeyValues,
+            Has.Count.EqualTo(2)
+        );
+    }
+
+    [Test]
     public async Task A_record_that_is_too_costly_to_index_stops_no_build()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -99,7 +143,7 @@ internal sealed class IndexBuildTests
     public async Task An_import_cannot_begin_in_a_store_that_has_an_index()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        Store.Commands.ImportBegin begin = new(1, 1);
+        ImportBegin begin = new(1, 1);
         await store.ApplyAsync(Define);
         await Assert.ThatAsync(
             async () => await store.Replica.ProposeAsync(begin, default),

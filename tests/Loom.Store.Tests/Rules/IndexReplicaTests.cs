@@ -2,7 +2,9 @@ using System.Text;
 using System.Text.Json;
 using Loom.Core.Model;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Commands;
+using Loom.Store.Maintenance;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.Tests.Storage;
@@ -54,7 +56,8 @@ internal sealed class IndexReplicaTests
 
                 for (int step = 0; step < 150; step++)
                 {
-                    byte[] command = CommandWriter.Encode(Draw(random, steady.Machine.Current.View));
+                    ReadView state = steady.Machine.Current.View;
+                    byte[] command = CommandWriter.Encode(DrawFill(random, state) ?? Draw(random, state));
                     Assert.That(Apply(other, command), Is.EqualTo(Apply(steady, command)));
                     compared +=
                         Compare(random, steady.Machine.Current.View) + Compare(random, other.Machine.Current.View);
@@ -138,6 +141,16 @@ internal sealed class IndexReplicaTests
         ApplyResult result = replica.Apply(command);
         return (result.Outcome, result.Hash, replica.Machine.LastWork);
     }
+
+    /// <summary>Returns a step with values for an index that is not built, now and then.</summary>
+    private static TransactionCommand? DrawFill(Random random, ReadView state) =>
+        random.Next(4) == 0
+        && Array.Find(state.Catalog.All, one => one is { IsBuilt: false, IsDropped: false }) is { } index
+            ? new(new([], [BuildSteps.WithValues(index, state, random.Next(1, 5), scan: null)], []))
+            {
+                Level = FeatureLevel.Third,
+            }
+            : null;
 
     internal static Command Draw(Random random, ReadView state)
     {

@@ -60,6 +60,30 @@ internal sealed class TailTests
         await Wait.UntilAsync(() => store.IndexesOf("users")[1].IsBuilt);
     }
 
+    [Test]
+    public async Task A_damaged_record_in_the_scan_of_a_build_stops_it_at_that_record()
+    {
+        await Plain.PutAsync(1, new("damaged", new string('x', 10_000)));
+        await Plain.LoadAsync(
+            Enumerable.Range(-2000, 4000).Where(key => key != 1).Select(key => new User($"{key}", "")),
+            user => int.Parse(user.Email!, System.Globalization.CultureInfo.InvariantCulture)
+        );
+        await DamageFirstRecordAsync();
+        await store.DisposeAsync();
+        store = await LoomStore.OpenAsync(options);
+
+        await Assert.ThatAsync(
+            () => ByEmail.RebuildAsync(),
+            Throws.InstanceOf<LoomException>().With.Message.Contains($"first record from \"users/r/{1:d20}")
+        );
+        await Plain.DeleteAsync(1);
+        await Wait.UntilAsync(() => store.IndexesOf("users")[0].IsBuilt);
+        Assert.That(
+            store.Range(RawIndexes.EntriesOf("users", store.IndexesOf("users")[0].Id)).TotalCount,
+            Is.EqualTo(3999)
+        );
+    }
+
     [TestCase(true)]
     [TestCase(false, Category = Tier.Full)]
     public async Task An_erase_leaves_no_value_that_was_indexed(bool dropsFirst)

@@ -101,7 +101,7 @@ internal static class IndexChecks
         }
 
         // One command builds one index, because a step counts a record's other values only as far as they are installed.
-        return !change.ReadsRecords
+        return change is { ReadsRecords: false, Action: not IndexAction.Fill }
             || (
                 change.Index.Span.SequenceEqual(first.Index.Span)
                 && new MapKeys(change.Map).Records.Covers(change.Records)
@@ -113,6 +113,7 @@ internal static class IndexChecks
         action switch
         {
             IndexAction.SetShape => StoredShape.MaxBytes,
+            IndexAction.Fill => IndexOperation.MaxFillBytes,
             IndexAction.NoteProblem => IndexOperation.MaxProblemBytes,
             _ => MaxDefinitionBytes,
         };

@@ -11,7 +11,9 @@ internal enum IndexAction : byte
     /// <summary>Removes the index at once, however large it is.</summary>
     Drop = 1,
 
-    /// <summary>Indexes the next records that are older than the index. Only the store sends it.</summary>
+    /// <summary>
+    /// Reads and indexes the next records that are older than the index. Only the store sends it, and only below feature level 3.
+    /// </summary>
     Build = 2,
 
     /// <summary>Deletes the next fill keys that dropped indexes of the map have left. Only the store sends it.</summary>
@@ -34,6 +36,12 @@ internal enum IndexAction : byte
     /// uses it to show that the record keeps a unique value, and does not take a new one.
     /// </summary>
     IndexRecord = 8,
+
+    /// <summary>
+    /// Does what <see cref="Build"/> does, but takes the values of the records from the text, and reads none. Only the store
+    /// sends it, from feature level 3 on.
+    /// </summary>
+    Fill = 9,
 }
 
 /// <summary>
@@ -49,9 +57,12 @@ internal sealed record IndexOperation(IndexAction Action, ReadOnlyMemory<byte> M
     /// <summary>The max size of a problem in UTF-8. Any writer of a map may note one, at the cost of the index's owner.</summary>
     public const int MaxProblemBytes = 3 * MaxProblemChars;
 
+    /// <summary>The max size of the values in one <see cref="IndexAction.Fill"/>.</summary>
+    public const int MaxFillBytes = 512 << 10;
+
     private const int MaxProblemChars = 1500;
 
-    /// <summary>The definition, the problem or the shape, in UTF-8.</summary>
+    /// <summary>The definition, the problem or the shape, in UTF-8, or the values of <see cref="IndexAction.Fill"/>.</summary>
     public ReadOnlyMemory<byte> Text { get; init; }
 
     /// <summary>The keys of the records that a step of a build indexes, or the one key of <see cref="IndexAction.IndexRecord"/>.</summary>
