@@ -9,6 +9,7 @@ using Loom.Bench.Fleet;
 using Loom.Bench.Jobs;
 using Loom.Bench.KillTest;
 using Loom.Bench.Wan;
+using Loom.Bench.Wide;
 
 namespace Loom.Bench;
 
@@ -38,6 +39,8 @@ internal static class Program
                 return await Failover.WorkerNode.RunAsync(rest);
             case [Failover.PauseNode.Role, .. var rest]:
                 return await Failover.PauseNode.RunAsync(rest);
+            case [WideNode.Role, .. var rest]:
+                return await WideNode.RunAsync(rest);
             case [BankNode.Role, .. var rest]:
                 return await BankNode.RunAsync(rest);
             case [ShopNode.Role, .. string[] rest]:
@@ -48,6 +51,8 @@ internal static class Program
                 return await Micro.BulkUpdate.RunNodeAsync(directory, call, Numbers(records)[0], Numbers(indexes)[0]);
             case ["micro", "update", .. var rest]:
                 return await Micro.BulkUpdate.RunAsync(rest is [string count] ? Numbers(count)[0] : 1_000_000);
+            case ["micro", "scans", .. var rest]:
+                return await Micro.PutsBesideScans.RunAsync(rest is [string size] ? Numbers(size)[0] : 1_000_000);
             case ["micro", "growth"]:
                 return await Micro.GrowingCosts.RunAsync();
             case ["micro", .. var rest]:
@@ -81,11 +86,11 @@ internal static class Program
                     "loom-bench-" + Environment.ProcessId.ToString(CultureInfo.InvariantCulture)
                 ),
         };
-        EfCoreCommands efCore = new(commandLine, output, root);
         return new RootCommand("Loom's benchmarks: ratios against peers, interleaved in one run.")
         {
             Node,
             new Command("micro", "BenchmarkDotNet micro-benchmarks (arguments go to BenchmarkDotNet)"),
+            WideCommand.Create(commandLine, output, root),
             Cluster(commandLine, output, root),
             EmbeddedRun.Create(commandLine, output, root),
             Simple(
@@ -149,8 +154,7 @@ internal static class Program
             ),
             JobsCommand.Create(commandLine, output, root),
             BankCommand.Create(commandLine, output, root),
-            efCore.Cpu(),
-            efCore.Freshness(),
+            FreshnessCommand.Create(commandLine, output, root),
         };
     }
 

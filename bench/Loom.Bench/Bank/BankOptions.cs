@@ -5,8 +5,6 @@ namespace Loom.Bench.Bank;
 /// <summary>What the command line has chosen. <see cref="BankCommand"/> describes each option.</summary>
 internal sealed record BankOptions(
     Workload[] Workloads,
-    string[] Systems,
-    string? Before,
     int Records,
     int Rounds,
     TimeSpan Duration,

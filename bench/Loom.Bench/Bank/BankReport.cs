@@ -9,13 +9,11 @@ internal static class BankReport
 {
     public static string Text(BankOptions options, List<BankCell> cells)
     {
-        BankCell[] local = [.. cells.Where(cell => cell.Workload.HasOneProcess)];
-        BankCell[] rivals = [.. cells.Where(cell => cell.Workload.HasRivalClient)];
+        BankCell[] rivals = [.. cells.Where(cell => !cell.Workload.IsWan)];
         BankCell[] wan = [.. cells.Where(cell => cell.Workload.IsWan)];
         string[] lines =
         [
             .. Introduction(options),
-            .. local.Length > 0 ? LocalTable(options, local) : [],
             .. rivals.Length > 0 ? RivalTable(options, rivals) : [],
             .. wan.Length > 0 ? WanTable(options, wan) : [],
         ];
@@ -32,59 +30,14 @@ internal static class BankReport
                 $"The bank has {options.Records:N0} accounts of {Account.JsonBytes} B, with an index on the customer and one on the balance. A transfer changes three accounts. After the transfers, the sum of all balances was unchanged."
             ),
             Invariant(
-                $"Figures are medians of {options.Rounds} interleaved rounds, after a warm-up of {options.WarmUp.TotalSeconds} s. A ratio is the median of the rounds' ratios. Failed calls and the slowest call are those of all rounds."
+                $"Figures are medians of {options.Rounds} rounds, after a warm-up of {options.WarmUp.TotalSeconds} s. Failed calls and the slowest call are those of all rounds."
             ),
             "CPU is that of all servers and the callers, for one operation. Bytes are what the callers' process allocates for one operation, which includes an embedded member.",
             "",
             Invariant(
-                $"- Loom has three members in three processes, and a write is flushed on two. Its options are the defaults, except for a quota of {LoomSettings.QuotaBytes >> 30} GiB and an election timeout of {LoomSettings.ElectionTimeout.TotalSeconds} s."
+                $"Loom has three members in three processes, and a write is flushed on two. Its options are the defaults, except for a quota of {LoomSettings.QuotaBytes >> 30} GiB and an election timeout of {LoomSettings.ElectionTimeout.TotalSeconds} s."
             ),
-            $"- PostgreSQL has two standbys, and a write is flushed on the primary and one standby. It runs with `{string.Join("` and `", PostgresSystem.Settings)}`. Each caller has a connection with prepared statements.",
-            "  A transfer is one pipelined batch of three updates. With the logic in C#, one batch reads and locks the rows, and a second one writes and commits.",
         ];
-
-    private static string[] LocalTable(BankOptions options, BankCell[] cells) =>
-        [
-            "",
-            "## In one datacenter",
-            "",
-            Invariant(
-                $"A round lasts {options.Duration.TotalSeconds} s. Callers use the leader or the primary, and lists ask no quorum. The newest 20 are the end of the index of balances, read backwards. The later page is the second one of 50 records."
-            ),
-            "Each round of loading fills a new map or table that has its indexes already, beside those of the earlier rounds. PostgreSQL loads with a binary `COPY`.",
-            "",
-            "| workload | callers | system | per second in each round | median | CPU µs | bytes | failed calls | rate / PostgreSQL | CPU / PostgreSQL | rate / PostgreSQL with C# | CPU / before | written to files, B |",
-            "|---|---|---|---|---|---|---|---|---|---|---|---|---|",
-            .. cells.Select(cell => LocalRow(cell, cells)),
-        ];
-
-    private static string LocalRow(BankCell cell, BankCell[] cells)
-    {
-        BankCell? sql = Baseline(cell, cells, TransferLogic.Sql);
-        double? rate = cell.RatioTo(sql, turn => turn.PerSecond);
-        double? cpu = cell.RatioTo(sql, turn => turn.CpuMicrosecondsPerOperation);
-        double? rateToCSharp = cell.RatioTo(Baseline(cell, cells, TransferLogic.CSharp), turn => turn.PerSecond);
-        BankCell? before = cells.FirstOrDefault(other =>
-            other.Workload == cell.Workload && other.System is EmbeddedSystem { IsEarlierBuild: true }
-        );
-        double? cpuToBefore = cell.RatioTo(before, turn => turn.CpuMicrosecondsPerOperation);
-
-        // Files are written in bursts, which a median would leave out.
-        double written = cell.Turns.Average(turn => turn.WrittenBytesPerOperation);
-        string callers = cell.Workload.Operation == BankOperation.Load ? "" : Invariant($"{cell.Workload.Callers}");
-        return Invariant(
-            $"| {cell.Workload.Title} | {callers} | {cell.System.Title} | {Figures(cell)} | {rate:0.00#} | {cpu:0.00} | {rateToCSharp:0.00} | {cpuToBefore:0.00} | {written:#,#} |"
-        );
-    }
-
-    /// <summary>Returns PostgreSQL's cell of the same workload, or null if it did not run or is the cell itself.</summary>
-    private static BankCell? Baseline(BankCell cell, BankCell[] cells, TransferLogic logic) =>
-        cells.FirstOrDefault(other =>
-            other != cell
-            && other.Workload == cell.Workload
-            && other.System is PostgresSystem postgres
-            && postgres.Logic == logic
-        );
 
     private static string[] RivalTable(BankOptions options, BankCell[] cells) =>
         [
@@ -102,7 +55,7 @@ internal static class BankReport
 
     private static string RivalRow(BankCell cell)
     {
-        double? slowest = cell.Turns.Max(turn => turn.SlowestMilliseconds);
+        double slowest = cell.Turns.Max(turn => turn.SlowestMilliseconds);
         double ratio = cell.Median(turn => turn.Callers[1].PerSecond / turn.Callers[0].PerSecond);
         return Invariant(
             $"| {cell.Workload.Title} | {cell.Workload.Callers} | {Figures(cell)} | {slowest:N0} | {ratio:0.00} |"
@@ -126,7 +79,7 @@ internal static class BankReport
 
     private static string WanRow(BankCell cell)
     {
-        double? slowest = cell.Turns.Max(turn => turn.SlowestMilliseconds);
+        double slowest = cell.Turns.Max(turn => turn.SlowestMilliseconds);
         return Invariant(
             $"| {cell.Workload.Title} | {cell.Workload.Callers} | {Figures(cell)} | {slowest:N0} | {Share(0):P0} | {Share(1):P0} | {Share(2):P0} |"
         );

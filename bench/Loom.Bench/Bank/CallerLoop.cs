@@ -7,7 +7,7 @@ namespace Loom.Bench.Bank;
 /// after that time, because a starved call ends only when the others stop. It also allocates no histograms, which
 /// would count as bytes of the operation.
 /// </summary>
-internal sealed class CallerLoop(TimeSpan duration, Func<int, Task> call)
+internal sealed class CallerLoop(TimeSpan duration, Func<Task> call)
 {
     private readonly Lock gate = new();
     private readonly Stopwatch clock = new();
@@ -20,7 +20,7 @@ internal sealed class CallerLoop(TimeSpan duration, Func<int, Task> call)
     public async Task<CallerResult> RunAsync(int callers)
     {
         clock.Start();
-        await Task.WhenAll(Enumerable.Range(0, callers).Select(caller => Task.Run(() => RepeatAsync(caller))));
+        await Task.WhenAll(Enumerable.Range(0, callers).Select(_ => Task.Run(RepeatAsync)));
 
         // Many callers finish with less and less contention, so their late calls say nothing about the rate.
         // The last call of a single caller is like all others, and it matters if there are only a few.
@@ -29,13 +29,13 @@ internal sealed class CallerLoop(TimeSpan duration, Func<int, Task> call)
         return new CallerResult(perSecond, succeeded, failed, slowest.TotalMilliseconds, firstError);
     }
 
-    private async Task RepeatAsync(int caller)
+    private async Task RepeatAsync()
     {
         for (TimeSpan start = clock.Elapsed; start < duration; start = clock.Elapsed)
         {
             try
             {
-                await call(caller);
+                await call();
                 Record(start, error: null);
             }
             catch (LoomException exception)

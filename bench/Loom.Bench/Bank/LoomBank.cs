@@ -1,39 +1,38 @@
 namespace Loom.Bench.Bank;
 
 /// <summary>The bank on a member or a client, written as docs/embed/records.md recommends.</summary>
-internal sealed class LoomBank : IBank
+internal sealed class LoomBank
 {
     private readonly ILoomStore store;
     private readonly LoomMap<long, Account> map;
-    private string? cursor;
+    private readonly int records;
 
-    public LoomBank(ILoomStore store, string name)
+    public LoomBank(ILoomStore store, int records)
     {
         this.store = store;
-        map = new LoomMap<long, Account>(store, name);
+        this.records = records;
+        map = new LoomMap<long, Account>(store, "accounts");
         map.AddIndex("customer", account => account.Customer);
         map.AddIndex("balance", account => account.Balance);
     }
 
-    public Task LoadAsync(IEnumerable<Account> accounts) => map.LoadAsync(accounts, account => account.Id);
+    public Task<long> LoadAsync() =>
+        map.LoadAsync(Enumerable.Range(0, records).Select(id => Account.Open(id, records)), account => account.Id);
 
-    public async Task PrepareAsync(int callers)
+    public async Task<CallerResult> RunAsync(Workload workload, TimeSpan duration)
     {
-        cursor = (await map.ToPageAsync(Workload.PageRecords)).NextCursor;
-
-        // In a live application another caller writes between two pages.
-        await store.IncrementAsync("writes-between-pages", 1);
+        long allocatedBefore = GC.GetTotalAllocatedBytes(precise: true);
+        CallerLoop loop = new(duration, () =>
+            TransferAsync(Posting.RandomTransfer(workload.Contention, records, Random.Shared))
+        );
+        CallerResult result = await loop.RunAsync(workload.Callers);
+        return result with { AllocatedBytes = GC.GetTotalAllocatedBytes(precise: true) - allocatedBefore };
     }
 
-    public ValueTask<List<Account>> NewestAsync(int caller) =>
-        ReadAsync(map.OrderByDescending(account => account.Balance), Workload.NewestRecords);
+    /// <summary>Returns the sum of all balances, with every transfer that has been acknowledged.</summary>
+    public Task<long> SumAsync() => map.SumAsync(account => account.Balance);
 
-    public ValueTask<List<Account>> LaterPageAsync(int caller) => ReadAsync(map, Workload.PageRecords, cursor);
-
-    public ValueTask<List<Account>> ByCustomerAsync(int caller, string customer) =>
-        ReadAsync(map.Where(account => account.Customer == customer), Account.PerCustomer);
-
-    public Task TransferAsync(int caller, Posting[] postings) =>
+    private Task<Revision> TransferAsync(Posting[] postings) =>
         store.CommitAsync(async t =>
         {
             foreach (Posting posting in postings)
@@ -42,20 +41,4 @@ internal sealed class LoomBank : IBank
                 t.Put(map, posting.AccountId, account!.Post(posting.Amount));
             }
         });
-
-    public Task<long> SumAsync() => map.SumAsync(account => account.Balance);
-
-    /// <summary>The store belongs to the process, which may open further banks in it.</summary>
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
-
-    /// <summary>The read is local, because PostgreSQL's primary does not ask a quorum either.</summary>
-    private static async ValueTask<List<Account>> ReadAsync(
-        LoomQuery<long, Account> query,
-        int limit,
-        string? from = null
-    )
-    {
-        Page<Account> page = await query.WithConsistency(ReadConsistency.Local).ToPageAsync(limit, from);
-        return [.. page.Items];
-    }
 }

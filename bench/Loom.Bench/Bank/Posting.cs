@@ -10,7 +10,7 @@ internal readonly record struct Posting(long AccountId, long Amount)
 
     /// <summary>Chooses three different accounts at random, and what each of them gains or loses.</summary>
     /// <returns>The postings in the order of their ids. PostgreSQL locks rows in that order, so it never deadlocks.</returns>
-    public static Posting[] RandomTransfer(Contention contention, int records)
+    public static Posting[] RandomTransfer(Contention contention, int records, Random random)
     {
         Span<long> ids = stackalloc long[PerTransfer];
         for (int i = 0; i < ids.Length; i++)
@@ -19,15 +19,15 @@ internal readonly record struct Posting(long AccountId, long Amount)
             {
                 ids[i] =
                     i < contention.HotPerTransfer
-                        ? Random.Shared.Next(contention.HotAccounts)
-                        : Random.Shared.Next(contention.HotAccounts, records);
+                        ? random.Next(contention.HotAccounts)
+                        : random.Next(contention.HotAccounts, records);
             } while (ids[..i].Contains(ids[i]));
         }
 
         ids.Sort();
 
         // The roles rotate at random, because a hot account that always paid would run out of money.
-        int rotation = Random.Shared.Next(PerTransfer);
+        int rotation = random.Next(PerTransfer);
         Posting[] postings = new Posting[PerTransfer];
         for (int i = 0; i < postings.Length; i++)
         {

@@ -1,10 +1,9 @@
 namespace Loom.Bench.Bank;
 
-/// <summary>What one system did with one workload in one round.</summary>
+/// <summary>What the callers did with one workload in one round.</summary>
 /// <param name="Callers">The result of each process that has callers.</param>
 /// <param name="CpuSeconds">The user and system time of all servers and callers.</param>
-/// <param name="WrittenBytes">What all servers have written to files.</param>
-internal sealed record Turn(CallerResult[] Callers, double CpuSeconds, long WrittenBytes)
+internal sealed record Turn(CallerResult[] Callers, double CpuSeconds)
 {
     public double PerSecond => Callers.Sum(process => process.PerSecond);
 
@@ -12,11 +11,9 @@ internal sealed record Turn(CallerResult[] Callers, double CpuSeconds, long Writ
 
     public double BytesPerOperation => Callers.Sum(process => (double)process.AllocatedBytes) / Operations;
 
-    public double WrittenBytesPerOperation => (double)WrittenBytes / Operations;
-
     public long Failed => Callers.Sum(process => process.Failed);
 
-    public double? SlowestMilliseconds => Callers.Max(process => process.SlowestMilliseconds);
+    public double SlowestMilliseconds => Callers.Max(process => process.SlowestMilliseconds);
 
     public string? FirstError =>
         Callers.Select(process => process.FirstError).FirstOrDefault(error => error is not null);

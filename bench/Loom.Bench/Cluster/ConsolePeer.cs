@@ -5,12 +5,12 @@ using Loom.TestSupport;
 namespace Loom.Bench.Cluster;
 
 /// <summary>
-/// Three child processes of this bench that hold a node each and are talked to over standard input (see
+/// Child processes of this bench, usually three, that hold a node each and are talked to over standard input (see
 /// <see cref="NodeConsole"/>).
 /// </summary>
-internal abstract class ConsolePeer(string root, string? build = null) : IPeer
+internal abstract class ConsolePeer(string root, string? build = null, int count = 3) : IPeer
 {
-    private readonly ChildProcess?[] nodes = new ChildProcess?[3];
+    private readonly ChildProcess?[] nodes = new ChildProcess?[count];
     private int[] ports = [];
 
     public abstract string Name { get; }
@@ -62,7 +62,7 @@ internal abstract class ConsolePeer(string root, string? build = null) : IPeer
         DateTime until = DateTime.UtcNow.AddSeconds(30);
         while (DateTime.UtcNow < until)
         {
-            foreach (int i in among.Length == 0 ? [0, 1, 2] : among)
+            foreach (int i in among.Length == 0 ? Enumerable.Range(0, count) : among)
             {
                 if (await AskAsync(i, "leader") == "yes")
                 {

@@ -25,8 +25,11 @@ internal abstract class EtcdApiPeer(string root) : IPeer
 
     public string Meaning => "flushed on a majority";
 
-    /// <summary>How many members there are. The first three vote.</summary>
-    protected virtual int Count => 3;
+    /// <summary>How many members vote. The loads of this class need three.</summary>
+    public int Voters { get; init; } = 3;
+
+    /// <summary>How many members there are. The voters come first.</summary>
+    protected virtual int Count => Voters;
 
     public IReadOnlyList<ChildProcess> Nodes => nodes;
 

@@ -6,7 +6,7 @@ namespace Loom.Bench.Cluster;
 internal sealed class EtcdPeer(string root) : EtcdApiPeer(root)
 {
     /// <summary>The newest one that is here: that of <c>.ci/programs</c>, or else the one on the PATH.</summary>
-    private static readonly string Program = Programs.Find("etcd") ?? "etcd";
+    private static string Program => Programs.Find("etcd") ?? PeerPrograms.Require("etcd", "etcd-server");
 
     public override string Name => $"etcd {PeerVersion.Of(Program, "--version")}";
 

@@ -21,7 +21,7 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
 
     public override string Name => Title;
 
-    protected override int Count => Datacenters.Length + Standbys;
+    protected override int Count => Voters + Standbys;
 
     /// <summary>Nodes that share an encrypted archive in a folder, on the disk of their data.</summary>
     public static LoomNodePeer WithArchive(string root)
@@ -41,7 +41,7 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
         string cluster = string.Join(
             ',',
             peerPorts.Select(
-                (p, i) => $"n{i + 1}@{DatacenterOf(i)}{(i < Datacenters.Length ? "" : "/standby")}=http://127.0.0.1:{p}"
+                (p, i) => $"n{i + 1}@{DatacenterOf(i)}{(i < Voters ? "" : "/standby")}=http://127.0.0.1:{p}"
             )
         );
         List<string> arguments =

@@ -26,7 +26,7 @@ internal sealed class FreshnessRun(ShopOptions options, Links links)
         foreach (LoomShop loom in (LoomShop[])[plain, leased])
         {
             await loom.StartAsync(postgres, token);
-            _ = await ShopSystem.CompareAsync(ShopCall.Named("five"), loom, postgres, token);
+            await ShopSystem.CompareAsync(loom, postgres, token);
             _ = await TimeAsync(loom, Local, warmUp, WarmUpPagesPerSecond, token);
             await loom.TransferAtLeaderAsync(TimeSpan.FromSeconds(1), token);
         }

@@ -1,4 +1,3 @@
-using Loom.Bench.Bank;
 using Loom.Bench.Cluster;
 using Loom.Bench.Jobs;
 using Loom.Bench.Wan;
@@ -8,15 +7,15 @@ namespace Loom.Bench.EfCore;
 
 /// <summary>A primary with two standbys, and a process that calls the primary through EF Core and Npgsql.</summary>
 /// <param name="options">The options of the run.</param>
-/// <param name="wan">If set, the caller is as far from the primary as Loom's follower is from its leader.</param>
-internal sealed class PostgresShop(ShopOptions options, Links? wan = null) : ShopSystem
+/// <param name="wan">The caller is as far from the primary as Loom's follower is from its leader.</param>
+internal sealed class PostgresShop(ShopOptions options, Links wan) : ShopSystem
 {
     private readonly PostgresServers servers = new(Path.Combine(options.Root, "postgres"))
     {
-        Settings = PostgresSystem.Settings,
+        Settings = PostgresServers.ForQueries,
     };
 
-    private readonly PeerRelays? relays = wan is null ? null : new(wan);
+    private readonly PeerRelays relays = new(wan);
     private ChildProcess? caller;
 
     public override string Title => field ??= servers.Name;
@@ -26,14 +25,12 @@ internal sealed class PostgresShop(ShopOptions options, Links? wan = null) : Sho
 
     protected override ChildProcess Caller => caller!;
 
-    protected override IEnumerable<ChildProcess> Processes => [.. servers.Nodes, Caller];
-
     /// <summary>Starts the servers, and generates the rows.</summary>
     public async Task StartAsync(CancellationToken token)
     {
         await servers.StartAsync(token);
-        relays?.Forward(Links.Leader, servers.PrimaryPort, LoomShop.Follower);
-        string connection = ConnectionTo(relays?.Ports[Links.Leader] ?? servers.PrimaryPort);
+        relays.Forward(Links.Leader, servers.PrimaryPort, LoomShop.Follower);
+        string connection = ConnectionTo(relays.Ports[Links.Leader]);
         caller = ChildProcess.OfRole([ShopNode.Role, "postgres", Invariant($"{options.Rows}"), connection]);
         await NodeCommands.AwaitStartAsync(Title, caller, token);
         await AskAsync<bool>("fill", token);
@@ -42,13 +39,9 @@ internal sealed class PostgresShop(ShopOptions options, Links? wan = null) : Sho
     public override ValueTask DisposeAsync()
     {
         caller?.Dispose();
-        relays?.Dispose();
+        relays.Dispose();
         return servers.DisposeAsync();
     }
 
-    /// <summary>The parent process limits each wait.</summary>
-    private string ConnectionTo(int port) =>
-        Invariant(
-            $"Host=127.0.0.1;Port={port};Username=postgres;Database=postgres;Command Timeout=0;SSL Mode=Disable;GSS Encryption Mode=Disable;{options.Npgsql}"
-        );
+    private string ConnectionTo(int port) => PostgresServers.ConnectionTo(port, more: options.Npgsql);
 }

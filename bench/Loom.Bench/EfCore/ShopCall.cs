@@ -3,7 +3,7 @@ using Microsoft.EntityFrameworkCore;
 namespace Loom.Bench.EfCore;
 
 /// <summary>What an application does with one context. The same code runs on both databases.</summary>
-/// <param name="Name">Its name for <c>--only</c>.</param>
+/// <param name="Name">Its name, which follows <c>shop-</c> in the name of its case.</param>
 /// <param name="Description">Its name in the table.</param>
 /// <param name="RunAsync">Makes the call, and returns its rows.</param>
 internal sealed record ShopCall(
@@ -20,8 +20,11 @@ internal sealed record ShopCall(
     [
         new("find", "a Find", FindAsync),
         new("page", "a page that an index serves", PageAsync),
-        new("transfer-1", "a transfer, one caller", TransferAsync) { Writes = true },
-        new("transfer-32", "a transfer, 32 callers", TransferAsync) { Writes = true, Callers = 32 },
+        new("transfer", "a transfer between two rows with a concurrency token", TransferAsync)
+        {
+            Writes = true,
+            Callers = [1, 32],
+        },
         new("search", "a text search in all orders", SearchAsync) { IsOrdered = false },
         new("joins", "312 rows with two joins", JoinAsync) { IsOrdered = false },
         new("report", "a report over three joins", ReportAsync) { IsOrdered = false },
@@ -33,7 +36,7 @@ internal sealed record ShopCall(
         new("five", "a page of five queries", FiveQueriesAsync),
     ];
 
-    public int Callers { get; private init; } = 1;
+    public int[] Callers { get; private init; } = [1];
 
     public bool Writes { get; private init; }
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Loom.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore;
 using static System.FormattableString;
 
@@ -9,8 +10,8 @@ namespace Loom.Bench.EfCore;
 internal sealed class ShopData
 {
     public const int LinesPerOrder = 3;
-    public const long OpeningBalance = 1000;
 
+    private const long OpeningBalance = 1000;
     private const int Products = 200;
     private static readonly DateTime Opening = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc);
 
@@ -28,6 +29,16 @@ internal sealed class ShopData
 
     /// <summary>Returns when an order was placed. There is one in each minute.</summary>
     public static DateTime TimeOf(int order) => Opening.AddMinutes(order);
+
+    /// <summary>Copies all rows from PostgreSQL to Loom. The copy compares their checksums.</summary>
+    public static async Task CopyAsync(Shop postgres, Shop loom)
+    {
+        LoomCopyResult result = await postgres.CopyToAsync(loom);
+        if (result.Warnings.Count > 0)
+        {
+            throw new InvalidOperationException(string.Join(' ', result.Warnings));
+        }
+    }
 
     /// <summary>Creates the tables in PostgreSQL, and fills them without a round trip for each row.</summary>
     public async Task FillAsync(Shop postgres)

@@ -1,12 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Security.Cryptography;
-using System.Text;
-using System.Text.Json;
-using System.Text.Json.Serialization;
-using Loom.Bench.Bank;
 using Loom.Bench.Cluster;
 using Loom.Bench.Wan;
+using Loom.Bench.Wide;
 using Loom.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -21,7 +17,7 @@ internal sealed class ShopNode(DbContextOptions<Shop> options, int rows)
     /// <summary>The rate of the pages whose time is measured. They do not wait for each other.</summary>
     public const int PagesPerSecond = 20;
 
-    private static readonly JsonSerializerOptions AnswerFormat = new() { Converters = { new PlainDecimals() } };
+    private static readonly ShopCall Page = ShopCall.Named("five");
 
     private readonly PooledDbContextFactory<Shop> contexts = new(options);
 
@@ -72,18 +68,13 @@ internal sealed class ShopNode(DbContextOptions<Shop> options, int rows)
         {
             ["fill"] => await FillAsync(),
             ["copy", .. string[] connection] => await CopyAsync(string.Join(' ', connection)),
-            ["answer", string call] => await AnswerAsync(ShopCall.Named(call)),
-            ["run", string call, string milliseconds, string seed] => await RunAsync(
-                ShopCall.Named(call),
-                TimeSpan.FromMilliseconds(Number(milliseconds)),
-                Number(seed)
-            ),
+            ["answer"] => await AnswerAsync(),
+            ["transfer", string milliseconds] => await TransferAsync(TimeSpan.FromMilliseconds(Number(milliseconds))),
             ["pages", string freshness, string seconds, string perSecond] => await TimePagesAsync(
                 FreshnessOf(freshness),
                 Number(seconds),
                 Number(perSecond)
             ),
-            ["balanced"] => await IsBalancedAsync(),
             _ => throw new InvalidOperationException($"The command '{line}' is unknown."),
         };
 
@@ -98,17 +89,8 @@ internal sealed class ShopNode(DbContextOptions<Shop> options, int rows)
     {
         await using Shop source = new(OnPostgres(connection));
         await using Shop target = new(options);
-        LoomCopyResult result = await source.CopyToAsync(target);
-        return result.Warnings.Count == 0
-            ? true
-            : throw new InvalidOperationException(string.Join(' ', result.Warnings));
-    }
-
-    private async Task<bool> IsBalancedAsync()
-    {
-        await using Shop db = new(options);
-        return await db.Customers.SumAsync(customer => customer.Balance)
-            == Data.Customers.Length * ShopData.OpeningBalance;
+        await ShopData.CopyAsync(source, target);
+        return true;
     }
 
     private async Task<IReadOnlyList<object>> CallAsync(ShopCall call, Random random, QueryFreshness? freshness = null)
@@ -122,74 +104,37 @@ internal sealed class ShopNode(DbContextOptions<Shop> options, int rows)
         return await call.RunAsync(db, Data, random);
     }
 
-    /// <summary>Makes a call with up to 20 fixed arguments, and hashes all rows.</summary>
-    private async Task<ShopAnswer> AnswerAsync(ShopCall call)
+    /// <summary>Reads the pages of 20 fixed orders.</summary>
+    private async Task<Answer> AnswerAsync()
     {
-        List<string> all = [];
-        int calls = 0;
-        for (bool isNew = true; isNew && calls < 20; calls++)
+        List<object> all = [];
+        for (int seed = 0; seed < 20; seed++)
         {
-            Random random = new(calls);
-            string[] texts =
-            [
-                .. (await CallAsync(call, random)).Select(row => JsonSerializer.Serialize(row, AnswerFormat)),
-            ];
-            all.AddRange(call.IsOrdered ? texts : texts.Order(StringComparer.Ordinal));
-
-            // A call that draws no argument would only repeat its answer, and may take long.
-            isNew = random.Next() != new Random(calls).Next();
+            all.AddRange(await CallAsync(Page, new(seed)));
         }
 
-        byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', all)));
-        return new((double)all.Count / calls, Convert.ToHexString(hash), all.FirstOrDefault());
+        return await Answer.OfAsync(all, isOrdered: true, isThorough: true);
     }
 
-    /// <summary>Runs a closed loop, in which each caller makes at least one call.</summary>
-    private async Task<ShopTurn> RunAsync(ShopCall call, TimeSpan duration, int seed)
+    private async Task<bool> TransferAsync(TimeSpan duration)
     {
-        long began = Stopwatch.GetTimestamp();
-        int[] calls = await Task.WhenAll(
-            Enumerable.Range(0, call.Callers).Select(caller => Task.Run(() => LoopAsync(new((seed * 100) + caller))))
-        );
-        return new(calls.Sum(), Stopwatch.GetElapsedTime(began).TotalSeconds);
-
-        async Task<int> LoopAsync(Random random)
+        ShopCall transfer = ShopCall.Named("transfer");
+        for (Stopwatch clock = Stopwatch.StartNew(); clock.Elapsed < duration; )
         {
-            int count = 0;
-            do
-            {
-                _ = await CallAsync(call, random);
-                count++;
-            } while (Stopwatch.GetElapsedTime(began) < duration);
-            return count;
+            _ = await CallAsync(transfer, Random.Shared);
         }
+
+        return true;
     }
 
     private async Task<PageTimes> TimePagesAsync(QueryFreshness freshness, int seconds, int perSecond)
     {
-        ShopCall page = ShopCall.Named("five");
         Samples times = await Samples.AtRateAsync<IReadOnlyList<object>>(perSecond, seconds, number =>
-            new(CallAsync(page, new(number), freshness))
+            new(CallAsync(Page, new(number), freshness))
         );
         return new(times.Quantile(0.5) / 1000, times.Quantile(0.99) / 1000);
     }
-
-    /// <summary>Drops trailing zeros, of which a product has more on PostgreSQL.</summary>
-    private sealed class PlainDecimals : JsonConverter<decimal>
-    {
-        public override decimal Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            reader.GetDecimal();
-
-        public override void Write(Utf8JsonWriter writer, decimal value, JsonSerializerOptions options) =>
-            writer.WriteRawValue(value.ToString("G29", CultureInfo.InvariantCulture));
-    }
 }
-
-/// <summary>What a call returns: the mean number of rows, a hash of all, and the first for an error message.</summary>
-internal sealed record ShopAnswer(double Rows, string Hash, string? FirstRow);
-
-/// <summary>One database's turn in a round. The parent process adds the CPU time.</summary>
-internal sealed record ShopTurn(int Calls, double Seconds, double CpuSeconds = 0);
 
 /// <summary>The times of pages, in ms.</summary>
 internal sealed record PageTimes(double Median, double P99);

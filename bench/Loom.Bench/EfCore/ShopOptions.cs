@@ -3,7 +3,7 @@ using static System.FormattableString;
 
 namespace Loom.Bench.EfCore;
 
-/// <summary>What both runs of EF Core take from the command line.</summary>
+/// <summary>What <see cref="FreshnessRun"/> takes from the command line.</summary>
 /// <param name="Rows">The number of rows in all tables together.</param>
 /// <param name="Seconds">The measured time of one turn.</param>
 /// <param name="WarmUp">The unmeasured time before the first turn.</param>
@@ -21,12 +21,6 @@ internal sealed record ShopOptions(
     string CommandLine
 )
 {
-    /// <summary>Whether Loom's callers are in a follower's process, and not in the leader's.</summary>
-    public bool AtFollower { get; init; }
-
-    /// <summary>Whether Loom's cluster has read leases while its CPU is measured.</summary>
-    public bool HasReadLeases { get; init; }
-
     /// <summary>The start of a page, which says what was run, and where.</summary>
     public string Heading =>
         Invariant(

@@ -37,7 +37,7 @@ internal sealed class GaleraPeer(string root) : OtherServers(root, portsPerNode:
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        Require("mariadb-server galera-4", Server, Installer, Provider);
+        Array.ForEach([Server, Installer, Provider], file => PeerPrograms.Require(file, "mariadb-server galera-4"));
         for (int i = 0; i < Ports.Length; i++)
         {
             Directory.CreateDirectory(DirectoryOf(i));

@@ -6,7 +6,7 @@ using Loom.TestSupport;
 
 namespace Loom.Bench.Others;
 
-/// <summary>Three processes of a database server from Debian. The first one takes the writes.</summary>
+/// <summary>Up to three processes of a database server from Debian. The first one takes the writes.</summary>
 internal abstract class OtherServers(string root, int portsPerNode = 1) : IAsyncDisposable
 {
     private const int NodeCount = 3;
@@ -29,16 +29,6 @@ internal abstract class OtherServers(string root, int portsPerNode = 1) : IAsync
 
     /// <summary>Port 0 of a node is for clients; the others are for the other nodes.</summary>
     protected int PortOf(int index, int number) => ports[(number * NodeCount) + index];
-
-    protected void Require(string packages, params string[] files)
-    {
-        if (files.FirstOrDefault(file => !File.Exists(file)) is { } missing)
-        {
-            throw new InvalidOperationException(
-                $"{Name} needs {missing}. Run 'apt-get install {packages}', or leave this store out of --peers."
-            );
-        }
-    }
 
     protected string DirectoryOf(int index) => Path.Combine(root, $"n{index + 1}");
 

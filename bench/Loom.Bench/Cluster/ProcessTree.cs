@@ -1,6 +1,7 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 
-namespace Loom.Bench.Bank;
+namespace Loom.Bench.Cluster;
 
 /// <summary>Counts a process together with its children, because PostgreSQL works in a process for each connection.</summary>
 internal static class ProcessTree
@@ -15,32 +16,13 @@ internal static class ProcessTree
             string stat = File.ReadAllText($"/proc/{process}/stat");
             string[] fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
 
-            // These fields are utime, stime, cutime and cstime.
-            long ticks = fields[11..15].Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
-            return (ticks / TicksPerSecond) + ChildrenOf(process).Sum(CpuSeconds);
+            // These fields are cutime and cstime.
+            long ticks = fields[13..15].Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
+            return OwnCpuSeconds(process) + (ticks / TicksPerSecond) + ChildrenOf(process).Sum(CpuSeconds);
         }
         catch (IOException) when (!Directory.Exists($"/proc/{process}"))
         {
             // A child has just ended, and its time moves to its parent.
-            return 0;
-        }
-    }
-
-    /// <summary>Returns the bytes written to files so far, also by children that have ended.</summary>
-    public static long WrittenBytes(int process)
-    {
-        // The field write_bytes would count a whole block of the page cache, which may be megabytes, for each small write.
-        const string Field = "wchar:";
-        try
-        {
-            string line = File.ReadLines($"/proc/{process}/io")
-                .First(one => one.StartsWith(Field, StringComparison.Ordinal));
-            return long.Parse(line.AsSpan(Field.Length), CultureInfo.InvariantCulture)
-                + ChildrenOf(process).Sum(WrittenBytes);
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            // The process has just ended, or belongs to another user, as PostgreSQL's may.
             return 0;
         }
     }
@@ -52,7 +34,7 @@ internal static class ProcessTree
     public static async Task WaitUntilIdleAsync(Func<double> cpuSeconds, CancellationToken token)
     {
         const double IdleCores = 0.15;
-        TimeSpan interval = TimeSpan.FromMilliseconds(200);
+        TimeSpan interval = TimeSpan.FromMilliseconds(100);
         for (TimeSpan waited = TimeSpan.Zero; waited < TimeSpan.FromSeconds(5); waited += interval)
         {
             double before = cpuSeconds();
@@ -64,8 +46,22 @@ internal static class ProcessTree
         }
     }
 
+    /// <summary>Reads the clock of a process, because /proc counts in steps of 10 ms, which is coarse for a short turn.</summary>
+    private static double OwnCpuSeconds(int process) =>
+        GetCpuClock(process, out int clock) == 0 && GetTime(clock, out TimeSpec time) == 0
+            ? time.Seconds + (time.Nanoseconds / 1e9)
+            : 0;
+
+    [DllImport("libc", EntryPoint = "clock_getcpuclockid")]
+    private static extern int GetCpuClock(int process, out int clock);
+
+    [DllImport("libc", EntryPoint = "clock_gettime")]
+    private static extern int GetTime(int clock, out TimeSpec time);
+
     private static IEnumerable<int> ChildrenOf(int process) =>
         File.ReadAllText($"/proc/{process}/task/{process}/children")
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Select(child => int.Parse(child, CultureInfo.InvariantCulture));
+
+    private readonly record struct TimeSpec(long Seconds, long Nanoseconds);
 }

@@ -1,11 +1,11 @@
 using static System.FormattableString;
 
-namespace Loom.Bench.Bank;
+namespace Loom.Bench.Cluster;
 
-/// <summary>The two options in which the bank's members differ from the defaults, for the library and for the node.</summary>
+/// <summary>The two options in which the members of long runs differ from the defaults, for the library and for the node.</summary>
 internal static class LoomSettings
 {
-    /// <summary>Every transfer leaves history, so a long run would reach the default quota. PostgreSQL has none.</summary>
+    /// <summary>Every write leaves history, so a long run would reach the default quota. PostgreSQL has none.</summary>
     public const long QuotaBytes = 64L << 30;
 
     /// <summary>The callers keep all cores busy, and an election in the middle of a turn would spoil it.</summary>
