@@ -141,10 +141,11 @@ internal sealed class StageRun(Stage stage, Deployments deployments, WideOptions
         }
     }
 
-    /// <summary>Compares all records of the sides that have written.</summary>
+    /// <summary>Compares all records of the sides that have written. Bulk work has compared its own tables already.</summary>
     private async Task CompareStatesAsync()
     {
-        foreach (Match match in stage.Matches.Where(IsInLockstep).DistinctBy(match => match.Peer))
+        IEnumerable<Match> writes = stage.Matches.Where(match => IsInLockstep(match) && !match.Case.IsSingleCall);
+        foreach (Match match in writes.DistinctBy(match => match.Peer))
         {
             Answer theirs = await deployments[match.Peer].ReadStateAsync(match.Peer.Side, token);
             foreach (Contestant loom in match.Looms)
