@@ -4,7 +4,7 @@ namespace Loom.Bench.Wide;
 /// Some data, and the cases that use it. The callers' process runs the cases. The parent process only lists them, so a
 /// suite must not connect to anything until it is called.
 /// </summary>
-internal abstract class Suite : IAsyncDisposable
+internal abstract class Suite
 {
     public abstract IEnumerable<Case> Cases { get; }
 
@@ -17,5 +17,6 @@ internal abstract class Suite : IAsyncDisposable
     /// <summary>Returns all rows that writes can change, in any order, if the suite <see cref="HasState"/>.</summary>
     public virtual Task<object?> ReadStateAsync(Side side) => Task.FromResult<object?>(null);
 
-    public virtual ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    /// <summary>Closes the connections and streams that its callers have opened.</summary>
+    public virtual ValueTask CloseAsync() => ValueTask.CompletedTask;
 }

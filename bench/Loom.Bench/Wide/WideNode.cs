@@ -72,7 +72,7 @@ internal sealed class WideNode(Connections connections)
         switch (line.Split(' '))
         {
             case ["open", string shape, string records]:
-                await (suite?.DisposeAsync() ?? ValueTask.CompletedTask);
+                await (suite?.CloseAsync() ?? ValueTask.CompletedTask);
                 suite = Shape.Named(shape).Open(connections, Number(records));
                 cases = suite.Cases.ToDictionary(one => one.Name);
                 return true;

@@ -36,5 +36,5 @@ internal sealed class RecordSuite<T>(Connections connections, string shape, int 
     public override Task<object?> ReadStateAsync(Side side) =>
         Task.FromResult<object?>(tables.Of(side)!.ReadAllAsync());
 
-    public override ValueTask DisposeAsync() => tables.DisposeAsync();
+    public override ValueTask CloseAsync() => tables.DisposeAsync();
 }

@@ -36,14 +36,12 @@ internal sealed class KeySuite(Connections connections) : Suite
         );
     }
 
-    public override async ValueTask DisposeAsync()
+    public override async ValueTask CloseAsync()
     {
         foreach (IKeyCaller caller in callers.OfType<IKeyCaller>())
         {
             await caller.DisposeAsync();
         }
-
-        await base.DisposeAsync();
     }
 
     private static byte[] KeyOf(int number) => Encoding.ASCII.GetBytes(Invariant($"plain-{Scatter.GuidOf(number)}"));
