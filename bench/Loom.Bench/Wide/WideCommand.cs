@@ -8,11 +8,18 @@ internal static class WideCommand
     /// <summary>The cases need enough records for their longest list, and the shop needs enough for its joins.</summary>
     private const int MinRecords = 2500;
 
+    private static readonly string[] CaseNames =
+    [
+        .. Shape.All.SelectMany(Stage.CasesOf).Select(one => one.Name).Distinct(),
+    ];
+
     private static readonly Option<string[]> Only = new Option<string[]>("--only")
     {
-        Description = "The cases to measure, in each chosen shape and size that has them",
+        Description =
+            $"The cases to measure, in each chosen shape and size that has them: {string.Join(", ", CaseNames)}",
+        HelpName = "cases",
         AllowMultipleArgumentsPerToken = true,
-    }.AcceptOnlyFromAmong([.. Shape.All.SelectMany(Stage.CasesOf).Select(one => one.Name).Distinct()]);
+    }.AcceptOnlyFromAmong(CaseNames);
 
     private static readonly Option<bool> AllCases = new("--all-cases")
     {
