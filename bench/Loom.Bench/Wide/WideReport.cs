@@ -58,7 +58,9 @@ internal static class WideReport
             Duration(gap.OfPeer(turn => turn.CpuPerCall)),
             Duration(gap.OfLoom(turn => turn.TimePerCall)),
             Duration(gap.OfPeer(turn => turn.TimePerCall)),
-            gap.Match.Case.Writes ? "" : Invariant($"{gap.OfLoom(turn => turn.Answers.Average(one => one.Rows)):N0}"),
+            gap.Match.Case.Writes || gap.Match.Case.IsSingleCall
+                ? ""
+                : Invariant($"{gap.OfLoom(turn => turn.Answers.Average(one => one.Rows)):N0}"),
             Invariant($"{gap.Rounds.Length}{(gap.IsCold ? ", cold" : "")}"),
         ];
         return $"| {string.Join(" | ", cells)} |";
