@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using Loom.Core.Model;
 using Loom.Core.Transactions;
+using Loom.Raft.Model;
 using Loom.Store.Access;
 using Loom.Store.Model;
 using Loom.Store.Reads;
@@ -79,6 +80,12 @@ public sealed partial class LoomStore
         if (TransactionReads.Current is { } transaction)
         {
             return transaction.RangeNow(this, query);
+        }
+
+        // Without the condition that protects it, a transaction cannot use a step.
+        if (query.Scan is { Except: not null } step && Replica.Level < FeatureLevel.Third)
+        {
+            query = query with { Scan = step with { Except = null } };
         }
 
         RangeResult read = Read(

@@ -1,4 +1,6 @@
 using Loom.Core.Commands;
+using Loom.Core.Model;
+using Loom.Core.Tests.Records;
 using Loom.Raft.Model;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
@@ -41,6 +43,40 @@ internal sealed class FeatureGateTests
         };
         _ = await replica.ProposeAsync(new CompactCommand(2), default);
         Assert.That(node.Proposals, Is.EqualTo(2));
+    }
+
+    [TestCase(FeatureLevel.Second, 2)]
+    [TestCase(FeatureLevel.Third, 1)]
+    public async Task The_query_of_a_transaction_ignores_other_records_from_the_third_level_on(int level, int runs)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        node.Configuration = node.Configuration with { FeatureLevel = level };
+        LoomMap<int, int> ages = store.Map<int, int>("ages");
+        int ran = 0;
+
+        await store.CommitAsync(async t =>
+        {
+            t.Put("adults", await t.Query(ages).CountAsync(age => age >= 18));
+            if (++ran == 1)
+            {
+                Shop.Outside(() => ages.PutAsync(1, 5));
+            }
+        });
+
+        Assert.That(ran, Is.EqualTo(runs));
+    }
+
+    [Test]
+    public async Task A_condition_on_matches_stays_out_of_the_log_of_an_older_cluster()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        node.Configuration = node.Configuration with { FeatureLevel = FeatureLevel.Second };
+        Compare matches = new MatchCondition([], RowOrder.OfKeys, Version: 1).Since(new(1), new MapKeys("m").Records);
+        Transaction write = new([matches], [new PutOperation("k"u8.ToArray(), default)], []);
+
+        RequireRefused(() => store.TransactAsync(write));
+        RequireRefused(() => store.TransactAsync(new([], [], [new NestedOperation(write)])));
+        Assert.That(node.Proposals, Is.Zero);
     }
 
     [Test]

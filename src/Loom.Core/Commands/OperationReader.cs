@@ -97,7 +97,7 @@ internal static class OperationReader
             )
             {
                 Source = hasSource
-                    ? (RangeSource)ReadChoice(ref reader, 1, (int)RangeSource.Catalog, "source")
+                    ? (RangeSource)ReadChoice(ref reader, 1, (int)RangeSource.Matches, "source")
                     : default,
             };
         }

@@ -12,7 +12,7 @@ internal sealed partial class MapLayout<TKey, TValue>
 
     public Term[] KeyParts => Parameters.KeyParts;
 
-    object ITypedMap.KeyOf(KeyValue record) => ReadKey(IdOf(record))!;
+    object ITypedMap.KeyOf(ReadOnlyMemory<byte> id) => ReadKey(KeyText.Of(id))!;
 
     object ITypedMap.ValueOf(KeyValue record, Reader reader) => reader.ValueOf(this, IdOf(record), record)!;
 

@@ -49,7 +49,7 @@ internal sealed class EarlierWrites
         foreach (Compare condition in transaction.Compares.Each())
         {
             read.Add(condition.Range);
-            Bytes += condition.Range.Start.Length + condition.Range.End.Length;
+            Bytes += condition.Range.Start.Length + condition.Range.End.Length + condition.Value.Length;
         }
 
         lock (gate)

@@ -22,10 +22,18 @@ internal sealed class ReadSet
     public const int MaxConditions = 10_000;
 
     /// <summary>
+    /// Above this many conditions, a query protects all records of its range together, in place of each record that it reads.
+    /// </summary>
+    public const int MaxConditionsBeforeCover = MaxConditions * 4 / 5;
+
+    /// <summary>
     /// The maximum number of further conditions that a transaction needs only behind others of its commit group. With
     /// more, it waits for the next group.
     /// </summary>
     public const int MaxExpected = 100;
+
+    /// <summary>The maximum number of conditions on <see cref="RangeSource.Matches"/>. The store evaluates each on all changes.</summary>
+    private const int MaxMatches = 32;
 
     /// <summary>The maximum size of the cached values. Further values are read again when they are needed.</summary>
     private const int MaxKeptBytes = 8 << 20;
@@ -41,6 +49,9 @@ internal sealed class ReadSet
     private List<KeyRange>? covering;
     private HashSet<Compare>? expected;
     private long keptBytes;
+
+    // Each condition on the matches of a query, with the keys or the index entries that the query has read.
+    private Dictionary<Compare, KeyRange>? matches;
 
     // Whether the function has seen the key of the first read, as long as there is no table.
     private bool isFirstSeen;
@@ -208,9 +219,40 @@ internal sealed class ReadSet
         conditions.Add(condition);
     }
 
-    /// <summary>Returns whether a condition is the first or only one of its read, so that each read is named once.</summary>
-    public bool IsFirstOfRead(Compare condition) =>
-        condition.Target == CompareTarget.Mod || expected?.Contains(condition) == true;
+    /// <summary>Adds the conditions of a query that the store has evaluated, unless the transaction would have too many.</summary>
+    /// <param name="others">The condition on <see cref="RangeSource.Matches"/>.</param>
+    /// <param name="found">The key and the mod revision of each record that takes part in the result.</param>
+    /// <param name="contended">The keys or the index entries that the query has read.</param>
+    public bool TryAddMatches(Compare others, List<(KeyRange Key, long Revision)> found, KeyRange contended)
+    {
+        matches ??= new(ReferenceEqualityComparer.Instance);
+        if (matches.Count == MaxMatches || Count + found.Count > MaxConditionsBeforeCover || Covers(others.Range))
+        {
+            return false;
+        }
+
+        matches.Add(others, contended);
+        Require(others);
+        found.ForEach(one => AddKey(one.Key, one.Revision));
+        return true;
+    }
+
+    /// <summary>Notes the read of a key that needs no further condition, because one protects it already.</summary>
+    public void NoteProtected(KeyValue pair)
+    {
+        KeyRange key = KeyRange.Single(pair.Key.ToArray());
+        Known().TryAdd(key, new(pair.ModRevision.Number));
+        if (pair.Lease != LeaseId.None && pair.ModRevision.Number != OwnWrites.Uncommitted)
+        {
+            (leased ??= []).Add(key);
+        }
+    }
+
+    /// <summary>Returns the range that a condition has read, or null if another condition names that read.</summary>
+    public KeyRange? RangeReadBy(Compare condition) =>
+        matches?.TryGetValue(condition, out KeyRange contended) == true ? contended
+        : condition.Target == CompareTarget.Mod || expected?.Contains(condition) == true ? condition.Range
+        : null;
 
     /// <summary>
     /// Notes that conditions protect this whole range, so a key inside it needs no condition of its own from now on.
@@ -218,15 +260,15 @@ internal sealed class ReadSet
     public void Cover(KeyRange range) => (covering ??= []).Add(range);
 
     /// <summary>
-    /// Returns whether a key lies in a range that the commit already checks as a whole (<see cref="Cover"/>), so that a
-    /// read of it needs no condition of its own.
+    /// Returns whether some keys lie in a range that the commit already checks as a whole (<see cref="Cover"/>), so that a
+    /// read of them needs no condition of its own.
     /// </summary>
-    public bool Covers(ReadOnlyMemory<byte> key) => covering?.Exists(range => range.Contains(key.Span)) == true;
+    public bool Covers(KeyRange keys) => covering?.Exists(range => range.Covers(keys)) == true;
 
     private void AddKey(KeyRange key, long modRevision)
     {
         bool isFirst = known is null && conditions.Count == 0;
-        if ((isFirst || Known().TryAdd(key, new(modRevision))) && !Covers(key.Start))
+        if ((isFirst || Known().TryAdd(key, new(modRevision))) && !Covers(key))
         {
             conditions.Add(new Compare(key, CompareTarget.Mod, CompareOperator.Equal, modRevision));
         }

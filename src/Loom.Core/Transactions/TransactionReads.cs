@@ -311,7 +311,7 @@ internal sealed partial class TransactionReads(ILoomStore store, CancellationTok
     {
         lock (Gate)
         {
-            if (Set.Covers(range.Start))
+            if (Set.Covers(range))
             {
                 return;
             }

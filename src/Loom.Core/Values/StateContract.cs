@@ -153,6 +153,7 @@ internal sealed class StateContract
         }
 
         DecideDefault(member, field, isMarkedRequired);
+        StateMembers.NoteField(member, (MemberInfo?)automatic ?? state);
         members.Add(member, new(field.BareName, field, member.Set) { IsRequired = member.IsRequired });
     }
 

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -28,6 +29,13 @@ internal static class StateMembers
     public static void NoteDrawn(JsonPropertyInfo member) => Known.GetOrCreateValue(member).IsDrawn = true;
 
     public static bool IsDrawn(JsonPropertyInfo member) => Known.GetOrCreateValue(member).IsDrawn;
+
+    /// <summary>Notes that a read sets the field of a member directly, and which property or field shows it to a lambda.</summary>
+    public static void NoteField(JsonPropertyInfo member, MemberInfo shownBy) =>
+        Known.GetOrCreateValue(member).ShownBy = shownBy;
+
+    public static bool IsFieldOf(JsonPropertyInfo member, MemberInfo source) =>
+        Known.GetOrCreateValue(member).ShownBy?.HasSameMetadataDefinitionAs(source) == true;
 
     /// <summary>Returns whether the serializer writes a member whatever its value is.</summary>
     public static bool IsAlwaysWritten(JsonPropertyInfo member) =>
@@ -63,5 +71,7 @@ internal static class StateMembers
         public bool IsMandatory { get; set; }
 
         public bool IsDrawn { get; set; }
+
+        public MemberInfo? ShownBy { get; set; }
     }
 }

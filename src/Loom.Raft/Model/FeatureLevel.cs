@@ -18,7 +18,10 @@ internal static class FeatureLevel
     /// <summary>From this level on, the grant of a lease may have a deadline.</summary>
     public const int Second = 2;
 
-    /// <summary>From this level on, a step of an index's build carries the values that the leader has computed.</summary>
+    /// <summary>
+    /// From this level on, a step of an index's build carries the values that the leader has computed, and a condition may
+    /// test the changes of a range against the filter of a query.
+    /// </summary>
     public const int Third = 3;
 
     /// <summary>The newest real level of this build. A new cluster starts at it.</summary>
@@ -50,7 +53,7 @@ internal static class FeatureLevel
         level switch
         {
             Second => 0x40bd86cad3fb3052,
-            Third => 0x2fae717611dcf4c2,
+            Third => 0xc71f9ae2e6d51243,
             _ => 0,
         };
 }

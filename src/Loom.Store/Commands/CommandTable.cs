@@ -1,3 +1,4 @@
+using Loom.Core.Model;
 using Loom.Raft.Model;
 using static Loom.Store.Commands.CommandTraits;
 
@@ -71,10 +72,30 @@ internal static class CommandTable
             ? FeatureLevel.Invented
             : Of(kind).Level;
 
+    /// <summary>Returns the feature level that a command needs, by its kind and its conditions.</summary>
+    public static int LevelOf(Command command) =>
+        command is TransactionCommand own && HasMatches(own.Transaction) ? FeatureLevel.Third : LevelOf(command.Kind);
+
     /// <summary>Returns a kind's label with its article, such as "a put". The kind may come from damaged bytes.</summary>
     public static string Describe(CommandKind kind)
     {
         string label = Enum.IsDefined(kind) ? Of(kind).Label : $"command of kind {kind}";
         return label[0] is 'a' or 'e' or 'i' or 'o' ? $"an {label}" : $"a {label}";
     }
+
+    private static bool HasMatches(Transaction transaction)
+    {
+        foreach (Compare compare in transaction.Compares.Each())
+        {
+            if (compare.Source == RangeSource.Matches)
+            {
+                return true;
+            }
+        }
+
+        return transaction.Success.Any(HasMatches) || transaction.Failure.Any(HasMatches);
+    }
+
+    private static bool HasMatches(Operation operation) =>
+        operation is NestedOperation nested && HasMatches(nested.Transaction);
 }

@@ -140,7 +140,7 @@ internal static class CommandWriter
     {
         for (int i = 0; i < transaction.Compares.Count; i++)
         {
-            if (transaction.Compares[i].Target == CompareTarget.Value)
+            if (transaction.Compares[i].ReadsValues)
             {
                 return true;
             }

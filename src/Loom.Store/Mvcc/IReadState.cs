@@ -69,6 +69,12 @@ internal interface IReadState
     bool HasKeyNewerThan(KeyRange range, long seen);
 
     /// <summary>
+    /// Finds the records of the keys that <see cref="HasKeyNewerThan"/> looks for, and returns false if they are more than
+    /// <paramref name="limit"/>. It is for conditions, which run before any change is staged.
+    /// </summary>
+    bool TryFindNewer(KeyRange range, long seen, int limit, List<RecordKey> found);
+
+    /// <summary>
     /// Charges bytes to the memory limit of the response, which holds them until it is sent. It is called before they
     /// are read, if their size is known.
     /// </summary>

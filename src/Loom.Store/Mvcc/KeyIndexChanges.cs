@@ -49,14 +49,21 @@ internal sealed partial class KeyIndex
     /// <param name="revision">The revision to read at. Any thread may call this method, but only the writer may pass
     /// long.MaxValue, which also shows unpublished versions and costs O(log n), amortized.</param>
     /// <param name="walks">Is charged for the nodes and keys that are passed. Their number differs between replicas.</param>
-    public bool HasKeyNewerThan(KeyRange range, long seen, long revision, WorkMeter? walks = null)
+    public bool HasKeyNewerThan(KeyRange range, long seen, long revision, WorkMeter? walks = null) =>
+        HasNewerKey(range, new(seen, revision, walks));
+
+    /// <summary>Finds the keys that <see cref="HasKeyNewerThan"/> looks for, in their order.</summary>
+    /// <returns>False if they are more than <paramref name="limit"/>. The list then has one more than that.</returns>
+    public bool TryFindNewer(KeyRange range, long seen, long revision, int limit, List<RecordKey> found) =>
+        !HasNewerKey(range, new(seen, revision, Walks: null, found, limit));
+
+    private bool HasNewerKey(KeyRange range, in NewerSearch search)
     {
         if (range.IsEmpty())
         {
             return false;
         }
 
-        NewerSearch search = new(seen, revision, walks);
         if (search.IsWriter)
         {
             return HasNewerKey(top, range.Start.Span, EndOf(range), search);
@@ -126,6 +133,7 @@ internal sealed partial class KeyIndex
 
         (int first, int last) = Overlap(node, start, end);
         search.Walks?.Charge((last - first + 1) * search.Walks.BytesPerVisit);
+        int? foundBefore = search.Found?.Count;
         for (int i = first; i <= last; i++)
         {
             bool isFound = node is KeyBranch branch
@@ -137,7 +145,7 @@ internal sealed partial class KeyIndex
             }
         }
 
-        if (search.IsWriter && start.IsEmpty && end.IsEmpty)
+        if (search.IsWriter && start.IsEmpty && end.IsEmpty && search.Found?.Count == foundBefore)
         {
             // The stamp came from a key that was deleted since. Apply cannot charge for that (rule S12), so each such
             // delete may mislead only one search.
@@ -150,7 +158,13 @@ internal sealed partial class KeyIndex
     private bool IsNewerKey(KeyLeaf leaf, int position, in NewerSearch search)
     {
         ExpectAt(leaf, position + EntriesAhead);
-        return TryLiveAt(leaf.Entries[position], search.Revision, out KeyHead head) && head.At.Main > search.Seen;
+        if (!TryLiveAt(leaf.Entries[position], search.Revision, out KeyHead head) || head.At.Main <= search.Seen)
+        {
+            return false;
+        }
+
+        search.Found?.Add(head.At);
+        return search.Found is null || search.Found.Count > search.Limit;
     }
 
     /// <summary>
@@ -211,7 +225,14 @@ internal sealed partial class KeyIndex
         stamps.Update(node.Stamp, changedAt, newestLive);
     }
 
-    private readonly record struct NewerSearch(long Seen, long Revision, WorkMeter? Walks)
+    /// <summary>Without a list, the search ends at the first newer key. With one, it ends when that exceeds the limit.</summary>
+    private readonly record struct NewerSearch(
+        long Seen,
+        long Revision,
+        WorkMeter? Walks,
+        List<RecordKey>? Found = null,
+        int Limit = 0
+    )
     {
         public bool IsWriter => Revision == long.MaxValue;
     }

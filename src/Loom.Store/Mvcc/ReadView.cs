@@ -144,6 +144,12 @@ internal readonly struct ReadView(
         return index.HasKeyNewerThan(range, seen, revision, meter);
     }
 
+    public bool TryFindNewer(KeyRange range, long seen, int limit, List<RecordKey> found)
+    {
+        meter?.ChargeSeek(range);
+        return index.TryFindNewer(range, seen, revision, limit, found);
+    }
+
     public void Hold(long bytes) => bound?.Hold(bytes);
 
     public void Hold(KeyRange range, long at, long limit, long bytesOfEach)

@@ -52,6 +52,9 @@ internal class WorkMeter
         nextCheck = Math.Min(budget, used + ProgressBytes);
     }
 
+    /// <summary>Moves the budget to this much beyond the work so far. It must be more than a MiB.</summary>
+    public void Allow(long bytes) => Budget = Used + bytes;
+
     /// <summary>Adds work.</summary>
     /// <exception cref="WorkExceededException">The work now exceeds the budget.</exception>
     public void Charge(long bytes)

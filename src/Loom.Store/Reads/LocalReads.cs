@@ -1,5 +1,6 @@
 using System.Buffers;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Model;
@@ -73,7 +74,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
     /// <returns>0 on success, or the error code if the query's revision is compacted or in the future.</returns>
     public LoomErrorCode Range(RangeQuery query, out RangeResult? result, CancellationToken cancellationToken = default)
     {
-        if (query.Scan is { IsLong: true })
+        if (query.Scan is { IsLong: true } or { From.SweptKeys: > ScanStep.UsualRecords })
         {
             ColdReads.ThrowIfAsynchronous(LongReads.Post);
         }
@@ -94,9 +95,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
             try
             {
                 ReadView bounded = view.Within(meter, query.MaxBytes);
-                RangeResult response = query.Scan is null
-                    ? RangeRule.Run(query, bounded)
-                    : ScanStep.Run(query, bounded);
+                RangeResult response = query.Scan is null ? RangeRule.Run(query, bounded) : RunStep(query, bounded);
                 if (state.CompactRevision <= read)
                 {
                     result = response;
@@ -280,6 +279,17 @@ internal sealed class LocalReads(LoomStateMachine machine)
             }
             catch (LoomException error) when (IsReplaced(state, error)) { }
         }
+    }
+
+    private static RangeResult RunStep(RangeQuery step, in ReadView view)
+    {
+        if (step.Scan!.From.SweptKeys <= 0)
+        {
+            return ScanStep.Run(step, view, sweep: null);
+        }
+
+        using MemoryShare share = new(QueryMemory.OfProcess);
+        return ScanStep.Run(step, view, SweepRoom.Take(step, share));
     }
 
     private long FindValue(ReadOnlySpan<byte> key, byte[] buffer, out ReadOnlySpan<byte> value)

@@ -6,8 +6,19 @@ internal static class LongReads
     /// <summary>The max number of long reads that run or wait. One more is refused.</summary>
     private const int MaxReads = 256;
 
-    private static readonly SemaphoreSlim Cores = new(Math.Max(1, Environment.ProcessorCount / 2));
+    /// <summary>With more reads than this for each core, a turn takes too long to wait for it often.</summary>
+    private const int FewForEachCore = 4;
+
+    private static readonly int CoreCount = Math.Max(1, Environment.ProcessorCount / 2);
+    private static readonly SemaphoreSlim Cores = new(CoreCount);
     private static int count;
+
+    [ThreadStatic]
+    private static bool hasCore;
+
+    /// <summary>The part of its usual length that one read should have, so that a round of all reads takes no longer under load.</summary>
+    public static double FairPart =>
+        Math.Min(1, (double)FewForEachCore * CoreCount / Math.Max(1, Volatile.Read(ref count)));
 
     /// <summary>Queues a read, which must report its own result and throw nothing.</summary>
     /// <exception cref="LoomException">Overloaded: the queue is full.</exception>
@@ -39,13 +50,33 @@ internal static class LongReads
         }
     }
 
+    /// <summary>Calls <see cref="Yield"/> if this thread runs a long read, and only a few others wait.</summary>
+    public static void YieldToFew()
+    {
+        if (hasCore && FairPart == 1)
+        {
+            Yield();
+        }
+    }
+
+    private static void Run(Action read)
+    {
+        hasCore = true;
+        read();
+    }
+
     private static async Task RunAsync(Action read)
     {
         await Cores.WaitAsync().ConfigureAwait(false);
         try
         {
             await Task
-                .Factory.StartNew(read, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                .Factory.StartNew(
+                    () => Run(read),
+                    CancellationToken.None,
+                    TaskCreationOptions.LongRunning,
+                    TaskScheduler.Default
+                )
                 .ConfigureAwait(false);
         }
         finally

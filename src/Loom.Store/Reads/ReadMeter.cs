@@ -17,11 +17,16 @@ internal sealed class ReadMeter(long budget, long responseBytes, CancellationTok
     /// <summary>The work after which a read counts as long. It takes about ten milliseconds.</summary>
     private const long LongBytes = 16 << 20;
 
+    /// <summary>The work after which a long read lets others have its core.</summary>
+    private const long SliceBytes = 2 * LongBytes;
+
     /// <summary>
     /// The charge for passing one key. A read's budget grows with the store, so at apply's charge one request could walk
     /// all keys dozens of times. The budget for each key still covers three visits and two reads of its record.
     /// </summary>
     private const int ReadVisitBytes = 4 * VisitBytes;
+
+    private long slice;
 
     /// <summary>
     /// Creates the meter for a read of a state. It allows any single query, even one that sorts the whole store at an
@@ -45,6 +50,12 @@ internal sealed class ReadMeter(long budget, long responseBytes, CancellationTok
     protected override void OnProgress()
     {
         cancellationToken.ThrowIfCancellationRequested();
+        if (Used / SliceBytes != slice)
+        {
+            slice = Used / SliceBytes;
+            LongReads.YieldToFew();
+        }
+
         if (Used - LongBytes > responseBytes)
         {
             ColdReads.ThrowIfAsynchronous(LongReads.Post);

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Loom.Core.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 
@@ -14,9 +13,6 @@ namespace Loom.Store.Reads;
 /// </remarks>
 internal sealed class RecordCursor : IDisposable
 {
-    /// <summary>The memory for each record of the page, including that of sorting them.</summary>
-    public const int BytesPerRecord = 48;
-
     /// <summary>The size at which a batch ends. One large record may exceed it.</summary>
     private const int BatchBytes = 48 << 10;
 
@@ -34,8 +30,7 @@ internal sealed class RecordCursor : IDisposable
 
     /// <param name="reads">The replica.</param>
     /// <param name="query">The range, its direction, the revision, and the max number of records.</param>
-    /// <param name="isInDiskOrder">Whether to give the records of a range of keys in the order in which they were written. A
-    /// reader that needs no order saves a system call and several cache misses for each.</param>
+    /// <param name="isInDiskOrder">Whether to use <see cref="ScanEntries.FindInDiskOrder"/>, for a range of keys.</param>
     /// <exception cref="LoomException">The revision is compacted, or the index is not built.</exception>
     public RecordCursor(LocalReads reads, RangeQuery query, bool isInDiskOrder)
     {
@@ -44,10 +39,6 @@ internal sealed class RecordCursor : IDisposable
         entries = reads.At(revision, (query, isInDiskOrder), static (page, view) =>
             Find(page.query, page.isInDiskOrder, view)
         );
-        if (isInDiskOrder && query.Source == RangeSource.Keys)
-        {
-            DiskOrder.Sort(CollectionsMarshal.AsSpan(entries.Places));
-        }
     }
 
     /// <inheritdoc cref="ScanEntries.End"/>
@@ -94,15 +85,12 @@ internal sealed class RecordCursor : IDisposable
         Replace([]);
     }
 
-    private static ScanEntries Find(RangeQuery query, bool isLarge, in ReadView view)
+    private static ScanEntries Find(RangeQuery query, bool isInDiskOrder, in ReadView view)
     {
         ScanEntries found = new(query, view);
-        if (isLarge)
-        {
-            found.Places.Capacity = (int)Math.Min(query.Limit, view.Count(query.Range, query.Revision.Number));
-        }
-
-        _ = found.Find(query.Range, last: null, (int)query.Limit);
+        _ = isInDiskOrder
+            ? found.FindInDiskOrder(query.Range, last: null, (int)query.Limit)
+            : found.Find(query.Range, last: null, (int)query.Limit);
         return found;
     }
 

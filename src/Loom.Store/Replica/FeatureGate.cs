@@ -33,7 +33,7 @@ internal sealed class FeatureGate(IRaftNode node, Func<CancellationToken, ValueT
     /// confirmed.</exception>
     public ValueTask RequireAsync(Command command, CancellationToken cancellationToken)
     {
-        int level = CommandTable.LevelOf(command.Kind);
+        int level = CommandTable.LevelOf(command);
         if (level <= Level)
         {
             return ValueTask.CompletedTask;

@@ -18,7 +18,9 @@ internal static class CompareRule
     {
         if (compare.Source != RangeSource.Keys)
         {
-            return IndexReads.Holds(compare, state);
+            return compare.Source == RangeSource.Matches
+                ? MatchRule.Holds(compare, state)
+                : IndexReads.Holds(compare, state);
         }
 
         if (compare.Target == CompareTarget.Count)

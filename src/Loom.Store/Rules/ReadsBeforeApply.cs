@@ -79,7 +79,7 @@ internal static class ReadsBeforeApply
     {
         foreach (Compare compare in transaction.Compares.Each())
         {
-            if (compare.Target == CompareTarget.Value)
+            if (compare.ReadsValues)
             {
                 _ = CompareRule.Holds(compare, state);
             }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Loom.Core.Model;
 using Loom.Store.Mvcc;
 
@@ -6,6 +7,9 @@ namespace Loom.Store.Rules;
 /// <summary>Finds where the next records of a scan lie, one page at a time: by their keys, or by the entries of an index.</summary>
 internal sealed class ScanEntries
 {
+    /// <summary>The memory for each record of <see cref="FindInDiskOrder"/>, including that of sorting them.</summary>
+    public const int BytesInDiskOrder = 48;
+
     private readonly ReadView state;
     private readonly long revision;
     private readonly bool isDescending;
@@ -43,10 +47,7 @@ internal sealed class ScanEntries
     {
         Places.Clear();
         End = null;
-        KeyRange rest =
-            last is null ? range
-            : isDescending ? range with { End = last }
-            : range with { Start = (byte[])[.. last, 0] };
+        KeyRange rest = Behind(range, last);
         if (!isOfIndex)
         {
             Collector collector = new(Places, limit);
@@ -72,6 +73,26 @@ internal sealed class ScanEntries
         return End is null;
     }
 
+    /// <summary>
+    /// Finds the next page of a range of keys as <see cref="Find"/> does, and sorts it into the order in which its records were
+    /// written. A reader that needs no order saves a system call and several cache misses for each.
+    /// </summary>
+    public bool FindInDiskOrder(KeyRange range, byte[]? last, int limit)
+    {
+        Places.EnsureCapacity((int)Math.Min(limit, state.Count(Behind(range, last), state.Revision)));
+        bool isLast = Find(range, last, limit);
+        DiskOrder.Sort(CollectionsMarshal.AsSpan(Places));
+        return isLast;
+    }
+
+    /// <summary>Walks the keys of a range that lie behind one of them, without finding a page.</summary>
+    public void Visit<TVisitor>(KeyRange range, byte[]? last, ref TVisitor visitor)
+        where TVisitor : struct, IKeyVisitor => state.Visit(Behind(range, last), revision, ref visitor, isDescending);
+
+    /// <summary>Returns the id in a key of <see cref="Visit"/>, which is valid until the next call.</summary>
+    public ReadOnlyMemory<byte> IdOf(ReadOnlySpan<byte> recordKey) =>
+        KeyWith(recordKey[recordPrefix.Length..])[recordPrefix.Length..];
+
     /// <summary>Returns the id in the key of a record that was read for the page.</summary>
     public ReadOnlyMemory<byte> IdOf(int i, ReadOnlyMemory<byte> recordKey) =>
         recordKey.Span.StartsWith(recordPrefix)
@@ -86,6 +107,11 @@ internal sealed class ScanEntries
     /// <inheritdoc cref="ScanRepeats.IsFirstEntry"/>
     public bool IsFirstOfRecord(int i, ScanRange[] ranges, Evaluator evaluator) =>
         !isOfIndex || ScanRepeats.IsFirstEntry(index!.Definition, ranges, positions[i], evaluator);
+
+    private KeyRange Behind(KeyRange range, byte[]? last) =>
+        last is null ? range
+        : isDescending ? range with { End = last }
+        : range with { Start = (byte[])[.. last, 0] };
 
     // A compaction may have overtaken this read. The caller tells that from damage.
     private void AddPlace(byte[] position) =>
@@ -106,6 +132,11 @@ internal sealed class ScanEntries
             id = id[(id.IndexOf((byte)0) + 1)..];
         }
 
+        return KeyWith(id).Span;
+    }
+
+    private ReadOnlyMemory<byte> KeyWith(ReadOnlySpan<byte> id)
+    {
         int length = recordPrefix.Length + id.Length;
         if (key.Length < length)
         {
@@ -113,7 +144,7 @@ internal sealed class ScanEntries
         }
 
         id.CopyTo(key.AsSpan(recordPrefix.Length));
-        return key.AsSpan(0, length);
+        return key.AsMemory(0, length);
     }
 
     private struct Collector(List<RecordKey> places, int limit) : IKeyVisitor

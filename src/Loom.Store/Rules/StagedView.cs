@@ -206,6 +206,12 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return index.HasKeyNewerThan(range, seen, long.MaxValue);
     }
 
+    public bool TryFindNewer(KeyRange range, long seen, int limit, List<RecordKey> found)
+    {
+        Meter.ChargeSeek(range);
+        return index.TryFindNewer(range, seen, long.MaxValue, limit, found);
+    }
+
     public void Hold(long bytes) => Meter.Charge(bytes);
 
     public void Hold(KeyRange range, long revision, long limit, long bytesOfEach)

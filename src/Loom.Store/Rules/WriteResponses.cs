@@ -94,6 +94,9 @@ internal sealed class WriteResponses(StagedView state)
 
         public bool HasKeyNewerThan(KeyRange range, long seen) => view.HasKeyNewerThan(range, seen);
 
+        public bool TryFindNewer(KeyRange range, long seen, int limit, List<RecordKey> found) =>
+            view.TryFindNewer(range, seen, limit, found);
+
         public void Hold(long bytes) => view.Hold(bytes);
 
         public void Hold(KeyRange range, long revision, long limit, long bytesOfEach) =>

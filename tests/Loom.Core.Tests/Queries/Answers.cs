@@ -1,4 +1,7 @@
 using System.Linq.Expressions;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Loom.Core.Runtime;
 using NUnit.Framework;
 
 namespace Loom.Core.Tests.Queries;
@@ -10,12 +13,18 @@ internal sealed class Answers(
     IReadOnlyList<(ItemKey Key, Item Value)> records
 )
 {
+    private static readonly JsonSerializerOptions WithFields = new()
+    {
+        IncludeFields = true,
+        NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
+    };
+
     private DrawnQuery query = null!;
 
     /// <summary>Checks one query, and returns the name of the index that it has used, if it has asked for that.</summary>
     public async Task<string?> CheckAsync()
     {
-        int kind = draw.Next(16);
+        int kind = draw.Next(20);
         query = new(draw, all, records, maySlice: kind >= 6);
         await (
             kind switch
@@ -26,16 +35,9 @@ internal sealed class Answers(
                 6 or 7 => CountAsync(),
                 8 or 9 => TotalAsync(),
                 11 or 12 => CountSimpleAsync(),
-                10 => SameAsync(
-                    "a stream",
-                    query.Loom.Select((key, _) => key).AsAsyncEnumerable().ToListAsync().AsTask(),
-                    query.Linq.Select(one => one.Key)
-                ),
-                _ => SameAsync(
-                    "a list",
-                    query.Loom.Select((key, _) => key).ToListAsync(),
-                    query.Linq.Select(one => one.Key)
-                ),
+                10 => ListAsync((key, _) => key, isStreamed: true),
+                >= 16 => SelectAsync(),
+                _ => ListAsync((key, _) => key, isStreamed: false),
             }
         );
         return kind == 15 ? (await query.Loom.ExplainAsync()).IndexName : null;
@@ -56,6 +58,78 @@ internal sealed class Answers(
     }
 
     private async Task EqualAsync<T>(string call, Task<T> found, T expected) => Same(call, [await found], [expected]);
+
+    private Task SelectAsync()
+    {
+        bool isStreamed = draw.Chance(2);
+        return draw.Next(7) switch
+        {
+            0 => ListAsync((_, o) => o.Name, isStreamed),
+            1 => ListAsync(
+                (key, o) =>
+                    new
+                    {
+                        key,
+                        o.Count,
+                        o.At,
+                        o.Tenant,
+                        Twice = 2 * o.Count,
+                    },
+                isStreamed
+            ),
+            2 => ListAsync(
+                (_, o) =>
+                    new
+                    {
+                        o.Rank,
+                        o.Price,
+                        o.Score,
+                        o.Status,
+                        o.Former,
+                        o.Marks,
+                        o.Due,
+                    },
+                isStreamed
+            ),
+            3 => ListAsync(
+                (_, o) =>
+                    new
+                    {
+                        o.Address,
+                        o.Tags,
+                        o.Lines,
+                        o.Stock,
+                        o.Owner,
+                    },
+                isStreamed
+            ),
+            4 => ListAsync((_, o) => new { o.Pet, o.Weight }, isStreamed),
+            _ => ListAsync((_, o) => o, isStreamed),
+        };
+    }
+
+    /// <summary>Compares the results as JSON. While a stream is open, another query may take all the memory.</summary>
+    private async Task ListAsync<T>(Expression<Func<ItemKey, Item, T>> selector, bool isStreamed)
+    {
+        LoomQuery<T> selected = query.Loom.Select(selector);
+        List<T> found = isStreamed ? [] : await selected.ToListAsync();
+        await foreach (T result in isStreamed ? selected.AsAsyncEnumerable() : AsyncEnumerable.Empty<T>())
+        {
+            found.Add(result);
+            if (draw.Chance(8))
+            {
+                using MemoryShare rival = new(QueryMemory.Current);
+                rival.TryCover(QueryMemory.Current.MaxBytes - draw.OneOf(0, 1000, 4000), MemoryClaim.Urgent);
+            }
+        }
+
+        Func<ItemKey, Item, T> select = selector.Compile(preferInterpretation: true);
+        Same(
+            $"{(isStreamed ? "a stream" : "a list")} of {selector}",
+            found.Select(one => JsonSerializer.Serialize(one, WithFields)),
+            query.Linq.Select(one => JsonSerializer.Serialize(select(one.Key, one.Value), WithFields))
+        );
+    }
 
     private Task CountAsync() =>
         draw.Chance(3)

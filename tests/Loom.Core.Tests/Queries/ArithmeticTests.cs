@@ -238,7 +238,7 @@ internal sealed class ArithmeticTests
                 ? step
                 : step with
                 {
-                    KeyValues = [(ScanResponse.Read(step) with { ChecksArithmetic = false }).ToPair()],
+                    KeyValues = (ScanResponse.Read(step) with { ChecksArithmetic = false }).ToPairs([]),
                 };
         }
     }

@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 using Loom.Store.Rules;
 using Loom.TestNodes;
 using Loom.TestSupport;
@@ -9,7 +10,8 @@ namespace Loom.Core.Tests.Queries;
 /// <summary>Goal: a query has the answer of LINQ to objects, with any indexes, on any store, and inside a transaction (rule X7).</summary>
 /// <remarks>
 /// Each round draws records, a set of indexes and queries. Some records are of an earlier class or version, some indexes are
-/// not built, and the store's steps are a few records long, so that a small map reaches the code for a large one.
+/// not built. The store's steps are a few records long, and the memory for queries holds a few rows, so that a small map reaches
+/// the code for a large one.
 /// </remarks>
 [OnEachStore]
 internal sealed class DifferentialTests
@@ -54,6 +56,12 @@ internal sealed class DifferentialTests
     [Test]
     [Category(Tier.Slow)]
     [Needs(Need.TestStore)]
+    public Task A_server_that_knows_only_the_steps_of_the_first_release_gives_the_same_answers() =>
+        RunAsync(firstSeed: 50, rounds: 6, new FirstReleaseServer((ILoomReplica)SuiteStore.Open()));
+
+    [Test]
+    [Category(Tier.Slow)]
+    [Needs(Need.TestStore)]
     public async Task Each_index_serves_random_queries_and_changes_no_answer()
     {
         HashSet<string?> used = await RunAsync(firstSeed: 100, rounds: 70);
@@ -68,9 +76,9 @@ internal sealed class DifferentialTests
     public Task Many_more_random_queries_have_the_answers_of_LINQ() =>
         RunAsync(firstSeed: 1000, rounds: 100 * TestRun.Rounds);
 
-    private static async Task<HashSet<string?>> RunAsync(int firstSeed, int rounds)
+    private static async Task<HashSet<string?>> RunAsync(int firstSeed, int rounds, ILoomStore? store = null)
     {
-        ILoomStore store = SuiteStore.Open();
+        store ??= SuiteStore.Open();
         HashSet<string?> used = [];
         for (int seed = firstSeed; seed < firstSeed + rounds; seed++)
         {
@@ -90,7 +98,7 @@ internal sealed class DifferentialTests
     private static async Task RunRoundAsync(ILoomStore store, int seed, HashSet<string?> used)
     {
         Draws draw = new(seed);
-        ScanStep.RecordsInStep.Value = draw.OneOf(1, 3, 10, 1000);
+        QueryMemory memory = DrawLimits(draw);
         (LoomMap<ItemKey, Item> map, LoomMap<ItemKey, Item> writer, HashSet<ItemKey> keys) = await FillAsync(
             store,
             draw,
@@ -117,12 +125,24 @@ internal sealed class DifferentialTests
             }
         });
 
+        await ConflictAsync(map, writer, draw, written);
         await ChangeInStepsAsync(map, draw, written);
+        Assert.That(memory.UsedBytes, Is.Zero, "Each query must give its memory back.");
         await store.DeleteAsync(KeyRange.Prefix($"items{seed}/"));
         foreach (string index in map.Layout.Indexes.Added.Select(one => one.Name))
         {
             await map.DropIndexAsync(index);
         }
+    }
+
+    private static QueryMemory DrawLimits(Draws draw)
+    {
+        // Little memory takes many passes, which would take too long if each took many steps.
+        int memory = draw.OneOf(24 << 10, 128 << 10, 1 << 20, 1 << 30);
+        ScanStep.RecordsInStep.Value = memory < 1 << 20 ? draw.OneOf(10, 1000) : draw.OneOf(1, 3, 10, 1000);
+        Sweep.LargestInTests.Value = new(draw.OneOf(0, 7, 20, 1000), draw.OneOf(2 << 10, 20 << 10, 8 << 20));
+        QueryScan.FewTiesInTests.Value = draw.OneOf(0, 0, 16);
+        return QueryMemory.InTests.Value = new(memory) { IdleTime = TimeSpan.Zero };
     }
 
     private static List<(ItemKey Key, Item Value)> InKeyOrder(IReadOnlyDictionary<ItemKey, Item> records) =>
@@ -146,6 +166,7 @@ internal sealed class DifferentialTests
             .Distinct()
             .ToDictionary(key => key, _ => draw.OldItem());
         Dictionary<ItemKey, Item> present = draw.Some(draw.Key, max: 70)
+            .Append(draw.Key())
             .Distinct()
             .ToDictionary(key => key, _ => draw.Item());
         LoomMap<ItemKey, Item> map = Open();
@@ -211,6 +232,50 @@ internal sealed class DifferentialTests
         Array.ForEach(deleted, key => records.Remove(key));
     }
 
+    /// <summary>Another writer changes a record after each query. The commit must have seen the result that holds afterwards.</summary>
+    private static async Task ConflictAsync(
+        LoomMap<ItemKey, Item> map,
+        LoomMap<ItemKey, Item> writer,
+        Draws draw,
+        Dictionary<ItemKey, Item> records
+    )
+    {
+        for (int i = 0; i < QueriesInRound / 10; i++)
+        {
+            (int seed, ItemKey key, Item? value) = (draw.Next(), draw.Key(), draw.Chance(3) ? null : draw.Item());
+            records.Remove(key);
+            if (value is not null)
+            {
+                records.Add(key, value);
+            }
+
+            bool hasChanged = false;
+            bool isCounted = draw.Chance(3);
+            object seen = await map.Store.CommitAsync(async t =>
+            {
+                LoomQuery<ItemKey, Item> query = new DrawnQuery(new(seed), t.Query(map), [], maySlice: true).Loom;
+                object found = isCounted ? await query.CountAsync() : await query.KeysAsync();
+                t.Put("last-query", seed);
+                if (!hasChanged && !t.Reads.IsRehearsal)
+                {
+                    hasChanged = true;
+                    Records.Shop.Outside(() =>
+                        value is null ? writer.DeleteAsync(key) : (Task)writer.PutAsync(key, value)
+                    );
+                }
+
+                return found;
+            });
+
+            DrawnQuery after = new(new(seed), map, InKeyOrder(records), maySlice: true);
+            Assert.That(
+                seen,
+                Is.EqualTo<object>(isCounted ? after.Linq.Count() : after.Linq.Select(one => one.Key)),
+                $"{after} before a change of {key}"
+            );
+        }
+    }
+
     private static async Task ChangeInStepsAsync(
         LoomMap<ItemKey, Item> map,
         Draws draw,
@@ -230,5 +295,27 @@ internal sealed class DifferentialTests
             Is.EqualTo(InKeyOrder(records).Select(one => (one.Key, one.Value.Count))),
             $"{updated}, then {deleted}"
         );
+    }
+
+    /// <summary>Ignores the members of a step that version 0.9 lacks, as its server does.</summary>
+    private sealed class FirstReleaseServer(ILoomReplica inner) : ForwardingStore(inner)
+    {
+        public override ValueTask<RangeResult> RangeAsync(
+            RangeQuery query,
+            ReadConsistency consistency,
+            CancellationToken cancellationToken = default
+        )
+        {
+            ScanRequest? known = query.Scan is { } step
+                ? step with
+                {
+                    Columns = null,
+                    EndsInTies = false,
+                    Except = null,
+                    From = step.From with { SweptKeys = 0 },
+                }
+                : null;
+            return base.RangeAsync(query with { Scan = known }, consistency, cancellationToken);
+        }
     }
 }

@@ -1,3 +1,4 @@
+using Loom.Core.Runtime;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -13,6 +14,7 @@ internal sealed class QueryLimitTests
     public async Task A_sort_of_more_than_fits_into_memory_returns_all_and_such_groups_are_refused()
     {
         const int Records = 140;
+        QueryMemory.InTests.Value = new(64 << 20);
         LoomMap<int, Item> map = SuiteStore.Open().Map<int, Item>("items");
         await map.LoadAsync(
             Enumerable
@@ -34,7 +36,7 @@ internal sealed class QueryLimitTests
             await map.OrderBy(o => o.Rank).Skip(Records - 1).Select(o => o.Rank).ToListAsync(),
             Is.EqualTo(new[] { Records - 1 })
         );
-        Assert.That(await map.Select(o => o.Count).ToPageAsync(Records), Has.Property("NextCursor").Not.Null);
+        Assert.That(await map.ToPageAsync(Records), Has.Property("NextCursor").Not.Null);
         await Assert.ThatAsync(
             () => map.OrderBy(o => o.Name).FirstAsync(),
             Throws.Exception.With.Message.Contains("Substring(0, 100)")

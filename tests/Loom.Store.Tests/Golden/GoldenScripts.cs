@@ -33,6 +33,7 @@ internal static class GoldenScripts
             ("indexes", GoldenIndexes.Lifetime),
             ("fill-steps", GoldenFillSteps.Steps),
             ("catalog", GoldenIndexes.FullCatalog),
+            ("matches", GoldenMatches.Conditions),
             ("selectors", GoldenIndexes.Selectors),
             .. GoldenTerms.Scripts,
             .. GoldenRequests.Scripts,

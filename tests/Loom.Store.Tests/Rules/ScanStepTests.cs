@@ -175,6 +175,18 @@ internal sealed class ScanStepTests
             {
                 Grouping = new([], [Term.True]),
             },
+            Whole with
+            {
+                Columns = [new(TermKind.Record)],
+            },
+            Whole with
+            {
+                Columns = [null!],
+            },
+            Whole with
+            {
+                Except = [null!],
+            },
         ];
         RangeQuery[] steps =
         [

@@ -25,7 +25,13 @@ internal static class IndexChecks
         query.Scan is not null && !IsValidScan(query) ? NoScan
         : query.Source == RangeSource.Keys
         || (
-            query is { SortTarget: SortTarget.Key, IsFiltered: false, Range.IsSingle: false }
+            query
+                is {
+                    SortTarget: SortTarget.Key,
+                    IsFiltered: false,
+                    Range.IsSingle: false,
+                    Source: not RangeSource.Matches
+                }
             && (query.Source is RangeSource.Catalog or RangeSource.Shapes || MapKeys.IndexOf(query.Range) is not null)
         )
             ? null
@@ -33,6 +39,17 @@ internal static class IndexChecks
 
     public static RequestError? Check(Compare compare) =>
         compare.Source == RangeSource.Keys
+        || (
+            compare
+                is {
+                    Source: RangeSource.Matches,
+                    Target: CompareTarget.Mod,
+                    Operator: CompareOperator.Less,
+                    Number: > 1
+                }
+            && IsInRecords(compare.Range)
+            && MatchCondition.Read(compare.Value.Span) is not null
+        )
         || (
             (compare.Target, compare.Operator)
                 is
@@ -75,18 +92,14 @@ internal static class IndexChecks
     /// <summary>Returns the fault of a read inside a transaction, which must not be the step of a query.</summary>
     public static RequestError? CheckInside(RangeQuery query) => query.Scan is null ? null : NoScan;
 
-    private static bool IsValidScan(RangeQuery query)
-    {
-        MapPart part = MapKeys.PartOf(query.Range.Start.Span, out int nameLength);
-        bool isInMap =
-            query.Source == RangeSource.Index
-            || (
-                query.Source == RangeSource.Keys
-                && part == MapPart.Record
-                && new MapKeys(query.Range.Start[..nameLength]).Records.Covers(query.Range)
-            );
-        return isInMap && !query.Range.IsSingle && query.Scan!.IsValidWithin(query.Range);
-    }
+    private static bool IsValidScan(RangeQuery query) =>
+        (query.Source == RangeSource.Index || (query.Source == RangeSource.Keys && IsInRecords(query.Range)))
+        && !query.Range.IsSingle
+        && query.Scan!.IsValidWithin(query.Range);
+
+    private static bool IsInRecords(KeyRange range) =>
+        MapKeys.PartOf(range.Start.Span, out int nameLength) == MapPart.Record
+        && new MapKeys(range.Start[..nameLength]).Records.Covers(range);
 
     private static bool IsValid(IndexOperation change, IndexOperation first)
     {

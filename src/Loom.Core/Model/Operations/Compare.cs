@@ -41,6 +41,9 @@ public sealed record Compare
     /// <summary>What the range selects. By default, that is keys.</summary>
     internal RangeSource Source { get; init; }
 
+    /// <summary>Whether the condition needs stored values, and not only the index of keys.</summary>
+    internal bool ReadsValues => Target == CompareTarget.Value || Source == RangeSource.Matches;
+
     /// <summary>
     /// Returns whether both are the same condition. The range and the operand are compared by the content of their
     /// bytes.

@@ -19,6 +19,12 @@ internal enum RangeSource : byte
 
     /// <summary>The present shapes of the maps whose records lie in the range (<see cref="StoredShape"/>).</summary>
     Shapes = 4,
+
+    /// <summary>
+    /// The records of the range that match the <see cref="MatchCondition"/> in a condition's value.
+    /// It needs feature level 3.
+    /// </summary>
+    Matches = 5,
 }
 
 /// <summary>Relates a <see cref="RangeSource"/> to the keys of the store.</summary>

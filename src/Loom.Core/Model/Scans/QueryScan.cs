@@ -7,11 +7,19 @@ namespace Loom.Core.Model;
 /// </remarks>
 internal sealed class QueryScan
 {
+    /// <summary>Up to this many ties are read in any case, because turning around costs a request.</summary>
+    private const int FewTies = 16;
+
     private readonly ScanRequest request;
     private readonly RowOrder order;
     private readonly Evaluator evaluator;
     private readonly Scalar[] sortValues;
     private readonly Term[] conditions;
+
+    // These describe the present range.
+    private int sortedKeys;
+    private Scalar[]? tiedValues;
+    private long ties;
 
     /// <param name="request">The query.</param>
     /// <param name="evaluator">Has the present record.</param>
@@ -31,6 +39,7 @@ internal sealed class QueryScan
         Rows = new(order, request.Limit, maxBytes);
         Groups = request.Grouping is null ? null : new(request.Grouping, order);
         MaySkip = request.Ranges.Length == 1;
+        BeginRange(request.SortedKeys, request.EndsInTies);
     }
 
     public TopRows Rows { get; }
@@ -52,6 +61,12 @@ internal sealed class QueryScan
     /// <summary>Whether no record that follows the last added one in its range can be among the results.</summary>
     public bool IsRangeDone { get; private set; }
 
+    /// <summary>Whether more records have tied than the query wants rows (<see cref="ScanRequest.EndsInTies"/>).</summary>
+    public bool IsInTies => ties > request.Limit && ties > (FewTiesInTests.Value ?? FewTies);
+
+    /// <summary>Whether the rows have only their places, because their contents would take too much memory.</summary>
+    public bool KeepsOnlyPlaces { get; private set; }
+
     /// <summary>Why C# would throw for the record that has just passed <see cref="Evaluate"/>.</summary>
     public ArithmeticFailure Failure { get; private set; }
 
@@ -63,9 +78,29 @@ internal sealed class QueryScan
 
     public long Bytes => Rows.Bytes + (Groups?.Bytes ?? 0);
 
-    private bool ArrivesInOrder => request.SortedKeys > order.Keys.Length;
+    /// <summary>For tests: replaces <see cref="FewTies"/>.</summary>
+    internal static AsyncLocal<int?> FewTiesInTests { get; } = new();
 
-    private int SortedKeys => Math.Min(request.SortedKeys, order.Keys.Length);
+    private bool ArrivesInOrder => sortedKeys > order.Keys.Length;
+
+    private int SortedKeys => Math.Min(sortedKeys, order.Keys.Length);
+
+    /// <summary>Notes that the next records are those of another range.</summary>
+    /// <param name="sortedBy">Its <see cref="ScanRequest.SortedKeys"/>.</param>
+    /// <param name="countsTies">Whether to set <see cref="IsInTies"/>.</param>
+    public void BeginRange(int sortedBy, bool countsTies)
+    {
+        sortedKeys = sortedBy;
+        tiedValues = countsTies ? tiedValues ?? new Scalar[sortValues.Length] : null;
+        ties = 0;
+        IsRangeDone = false;
+    }
+
+    public void KeepOnlyPlaces()
+    {
+        KeepsOnlyPlaces = true;
+        Rows.ForgetContents();
+    }
 
     /// <summary>
     /// Computes all terms on the evaluator's record, and returns whether it passes the filter. It changes nothing, so the
@@ -100,20 +135,15 @@ internal sealed class QueryScan
     public bool Offer(ReadOnlySpan<byte> id)
     {
         Matched++;
-        if (Groups is not null)
-        {
-            Groups.Add(sortValues, id);
-            return false;
-        }
-
-        if (request.After is { } after && order.Compare(sortValues, id, after) <= 0)
+        Groups?.Add(sortValues, id);
+        if (Groups is not null && request.Except is null)
         {
             return false;
         }
 
-        if ((Rows.Bound ?? request.Before) is { } bound && order.Compare(sortValues, id, bound) > 0)
+        CountTies();
+        if (!IsWanted(sortValues, id))
         {
-            IsRangeDone = IsBehindAllBefore(bound);
             return false;
         }
 
@@ -127,19 +157,29 @@ internal sealed class QueryScan
         return true;
     }
 
-    /// <summary>Keeps the record that <see cref="Offer"/> has just accepted.</summary>
-    public void Keep(ReadOnlySpan<byte> id, KeyValue? record)
+    /// <summary>Keeps the record that <see cref="Offer"/> has just accepted, with either its columns or all of it.</summary>
+    public void Keep(ReadOnlySpan<byte> id, Scalar[]? columns, KeyValue? record, StoredVersion stored)
     {
-        Row row = new(
-            new(Array.ConvertAll(sortValues, static one => one.Detach()), id.ToArray()),
-            record,
-            evaluator.Columns
-        )
+        Scalar[] values = sortValues is [] ? [] : Array.ConvertAll(sortValues, static one => one.Detach());
+        Add(
+            new(new(values, id.ToArray()))
+            {
+                Columns = columns,
+                Record = record,
+                Stored = stored,
+                Failure = Failure,
+            }
+        );
+    }
+
+    /// <summary>Adds a row that a step has evaluated.</summary>
+    public void Merge(Row row)
+    {
+        IsRangeDone = false;
+        if (IsWanted(row.Place.Values, row.Place.Id))
         {
-            Failure = Failure,
-        };
-        Rows.Add(row);
-        IsRangeDone = ArrivesInOrder && Rows.Bound is { } bound && order.Compare(row.Place, bound) >= 0;
+            Add(row);
+        }
     }
 
     /// <summary>Notes that rows were dropped which come behind all that this scan has kept, or tie with them.</summary>
@@ -147,6 +187,52 @@ internal sealed class QueryScan
     {
         Skipped += Rows.Count + rows;
         Rows.Drop(rows);
+    }
+
+    private bool IsWanted(Scalar[] values, ReadOnlySpan<byte> id)
+    {
+        if (request.After is { } after && order.Compare(values, id, after) <= 0)
+        {
+            return false;
+        }
+
+        if ((Rows.Bound ?? request.Before) is { } bound && order.Compare(values, id, bound) > 0)
+        {
+            IsRangeDone = IsBehindAllBefore(values, bound);
+            return false;
+        }
+
+        return true;
+    }
+
+    private void Add(Row row)
+    {
+        if (KeepsOnlyPlaces && row.Failure == ArithmeticFailure.None)
+        {
+            (row.Record, row.Columns) = (null, null);
+        }
+
+        Rows.Add(row);
+        IsRangeDone = ArrivesInOrder && Rows.Bound is { } bound && order.Compare(row.Place, bound) >= 0;
+    }
+
+    private void CountTies()
+    {
+        if (tiedValues is null)
+        {
+            return;
+        }
+
+        if (order.Compare(sortValues, tiedValues, SortedKeys) != 0)
+        {
+            ties = 0;
+            for (int i = 0; i < SortedKeys; i++)
+            {
+                tiedValues[i] = sortValues[i].Detach();
+            }
+        }
+
+        ties++;
     }
 
     /// <summary>
@@ -176,9 +262,9 @@ internal sealed class QueryScan
         evaluator.Failure = ArithmeticFailure.None;
     }
 
-    /// <summary>Returns whether the present record, and so all that follow it in its range, come behind a place.</summary>
-    private bool IsBehindAllBefore(RowPlace place) =>
-        ArrivesInOrder || order.Compare(sortValues, place.Values, SortedKeys) > 0;
+    /// <summary>Returns whether a record with these sort values, and so all that follow it in its range, come behind a place.</summary>
+    private bool IsBehindAllBefore(Scalar[] values, RowPlace place) =>
+        ArrivesInOrder || order.Compare(values, place.Values, SortedKeys) > 0;
 
     /// <summary>Drops the kept rows if all of them are to be skipped, and no later record can come between them.</summary>
     private void DropSkippedRows()
@@ -187,7 +273,7 @@ internal sealed class QueryScan
             MaySkip
             && Skipped + Rows.Count <= request.Skip
             && Rows is { Bound: null, Last: { } last }
-            && IsBehindAllBefore(last)
+            && IsBehindAllBefore(sortValues, last)
         )
         {
             NoteSkipped(0);

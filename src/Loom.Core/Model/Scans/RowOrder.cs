@@ -8,37 +8,6 @@ internal sealed record SortKey(Term Term, bool IsDescending = false);
 /// <param name="Id">The id of the record, which breaks ties.</param>
 internal sealed record RowPlace(Scalar[] Values, byte[] Id);
 
-/// <summary>One result of a query, before an object is made of it.</summary>
-/// <param name="Place">Its place in the order.</param>
-/// <param name="Record">The stored record, or null for a group.</param>
-/// <param name="Columns">The keys and aggregates of a group.</param>
-internal sealed record Row(RowPlace Place, KeyValue? Record, Scalar[] Columns)
-{
-    /// <summary>About the memory that a row takes beside its record and its texts.</summary>
-    public const int OverheadBytes = 384;
-
-    /// <summary>Why the filter has no answer for this row. The query throws if it gets as far as this row.</summary>
-    public ArithmeticFailure Failure { get; init; }
-
-    public long Bytes { get; } =
-        OverheadBytes
-        + BytesOf(Place.Values)
-        + (2L * Place.Id.Length)
-        + (Record is null ? 0 : Record.Key.Length + Record.Value.Length);
-
-    /// <summary>Returns about the memory that values take, or their text in a response.</summary>
-    public static long BytesOf(ReadOnlySpan<Scalar> values)
-    {
-        long bytes = 0;
-        foreach (ref readonly Scalar value in values)
-        {
-            bytes += 48 + (2L * value.Length);
-        }
-
-        return bytes;
-    }
-}
-
 /// <summary>The order of a query's results. No two records tie in it, so it is the same with every index.</summary>
 /// <param name="Keys">The sort keys, the most important first.</param>
 /// <param name="IsIdDescending">Whether ties are in the reverse order of the records' keys.</param>
@@ -49,6 +18,15 @@ internal sealed record RowOrder(SortKey[] Keys, bool IsIdDescending = false) : I
 
     /// <summary>Returns whether the arithmetic of a sort key can fail.</summary>
     public bool MayFail() => Array.Exists(Keys, static key => FailingTerms.MayFail(key.Term));
+
+    /// <summary>Returns whether an order and its places, which any caller may have sent, have all that a comparison needs.</summary>
+    /// <remarks>A member that the JSON lacks is null, whatever its type says.</remarks>
+    public bool IsCompleteWith(params RowPlace?[] places) =>
+        Keys is { Length: <= ScanRequest.MaxColumns }
+        && Array.TrueForAll(Keys, static key => Term.IsComplete(key?.Term))
+        && Array.TrueForAll(places, place =>
+            place is null || (place.Id is not null && place.Values?.Length == Keys.Length)
+        );
 
     public RowOrder Reversed() =>
         new(Array.ConvertAll(Keys, key => key with { IsDescending = !key.IsDescending }), !IsIdDescending);

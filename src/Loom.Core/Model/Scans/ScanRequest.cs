@@ -54,6 +54,24 @@ internal sealed record ScanRequest(ScanRange[] Ranges, RowOrder Order)
     /// <summary>Whether one record may have several entries in the ranges, as in an index of a list.</summary>
     public bool HasRepeats { get; init; }
 
+    /// <summary>
+    /// Whether the step ends in a long run of records that tie in the <see cref="SortedKeys"/>. The caller then reads the rest
+    /// of that run from its other end, where the next sort key is in order.
+    /// </summary>
+    public bool EndsInTies { get; init; }
+
+    /// <summary>
+    /// The members of a record that the caller needs, or null for the whole record. With none, it needs only the places.
+    /// The step may return any row as a whole record instead, and a server of version 0.9 always does.
+    /// </summary>
+    public Term[]? Columns { get; init; }
+
+    /// <summary>
+    /// For a query of a transaction, the ids of the records that it has written, which the step leaves out. Otherwise null.
+    /// With groups it then returns rows too, which the transaction protects. The step counts only if the response says <see cref="ScanResponse.ServesTransaction"/>.
+    /// </summary>
+    public byte[][]? Except { get; init; }
+
     /// <summary>How to group the records, or null for a query that returns rows.</summary>
     public Grouping? Grouping { get; init; }
 
@@ -91,29 +109,33 @@ internal sealed record ScanRequest(ScanRange[] Ranges, RowOrder Order)
         || Order.MayFail()
         || Grouping?.Keys.Concat(Grouping.Aggregates).Any(FailingTerms.MayFail) == true;
 
+    /// <summary>Returns whether the keys of the records are enough for this step, so that it need not read them.</summary>
+    public bool NeedsOnlyKeys() =>
+        this is { Columns: [], Grouping: null }
+        && Filter?.Has(IsRecord) != true
+        && !Array.Exists(Order.Keys, static key => key.Term.Has(IsRecord));
+
     public byte[] Write() => JsonSerializer.SerializeToUtf8Bytes(this, ScanJson.Default.ScanRequest);
 
     /// <summary>Returns whether the request has all that a scan needs, and reads nothing outside of this range.</summary>
     public bool IsValidWithin(KeyRange allowed) =>
-        this
-            is {
-                Ranges.Length: > 0 and <= MaxRanges,
-                Order.Keys.Length: <= MaxColumns,
-                Limit: >= 0,
-                Skip: >= 0,
-                SortedKeys: >= 0
-            }
+        this is { Ranges.Length: > 0 and <= MaxRanges, Order: not null, Limit: >= 0, Skip: >= 0, SortedKeys: >= 0 }
         && Array.TrueForAll(Ranges, range =>
             range is { Start: not null, End.Length: > 1 } && !range.Keys.IsEmpty() && allowed.Covers(range.Keys)
         )
         && (uint)From.Range < Ranges.Length
         && (From.Last is null || Ranges[From.Range].Keys.Contains(From.Last))
         && (Filter is null || Term.IsComplete(Filter))
-        && Array.TrueForAll(Order.Keys, key => Term.IsComplete(key?.Term))
-        && FitsOrder(After)
-        && FitsOrder(Before)
+        && (Columns is null || (Columns.Length <= MaxColumns && Array.TrueForAll(Columns, IsMember)))
+        && Order.IsCompleteWith(After, Before)
+        && Except?.Contains(null) != true
         && KnownTypes is null or { Tag: not null, Names.Length: <= MaxRanges }
         && Grouping?.IsComplete() != false;
+
+    private static bool IsRecord(Term term) => term.Kind == TermKind.Record;
+
+    private static bool IsMember(Term term) =>
+        Term.IsComplete(term) && term.Kind == TermKind.RequiredMember && IsRecord(term.Operands[0]);
 
     private static bool HasTooManyTokens(ReadOnlySpan<byte> json)
     {
@@ -127,10 +149,6 @@ internal sealed record ScanRequest(ScanRange[] Ranges, RowOrder Order)
 
         return tokens > MaxTokens;
     }
-
-    /// <summary>A member that the JSON lacks is null, whatever its type says.</summary>
-    private bool FitsOrder(RowPlace? place) =>
-        place is null || (place.Id is not null && place.Values?.Length == Order.Keys.Length);
 }
 
 /// <summary>The keys or positions from a start up to, but not including, an end.</summary>
@@ -138,12 +156,22 @@ internal sealed record ScanRange(byte[] Start, byte[] End)
 {
     [JsonIgnore]
     public KeyRange Keys => new(Start, End);
+
+    /// <summary>Returns the part of this range that is not below a position. It may be empty.</summary>
+    public ScanRange From(byte[] position) =>
+        position.AsSpan().SequenceCompareTo(Start) > 0 ? this with { Start = position } : this;
+
+    /// <summary>Returns the part of this range that is below a position. It may be empty.</summary>
+    public ScanRange Before(byte[] position) =>
+        position.AsSpan().SequenceCompareTo(End) < 0 ? this with { End = position } : this;
 }
 
 /// <summary>How far a scan has come.</summary>
 /// <param name="Range">The number of ranges that are done.</param>
 /// <param name="Last">The last key or position that was read in the next range, or null if none was.</param>
-internal readonly record struct ScanPosition(int Range, byte[]? Last = null);
+/// <param name="SweptKeys">How many records the next step may read in the order of the disk, or 0. The store derives it from
+/// the results of each step, and a caller only passes it on.</param>
+internal readonly record struct ScanPosition(int Range, byte[]? Last = null, int SweptKeys = 0);
 
 /// <summary>The groups of a query, and what is computed for each. A total over all records has no keys.</summary>
 /// <param name="Keys">The values by which records are grouped.</param>
@@ -166,4 +194,5 @@ internal sealed record Grouping(Term[] Keys, Term[] Aggregates)
 [JsonSerializable(typeof(ScanRequest))]
 [JsonSerializable(typeof(ScanResponse))]
 [JsonSerializable(typeof(RowPlace))]
+[JsonSerializable(typeof(MatchCondition))]
 internal sealed partial class ScanJson : JsonSerializerContext;

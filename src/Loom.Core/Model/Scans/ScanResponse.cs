@@ -4,8 +4,8 @@ namespace Loom.Core.Model;
 
 /// <summary>What one step of a query has found, beside its records.</summary>
 /// <remarks>
-/// It is the value of the first pair of the step's <see cref="RangeResult"/>. Each further pair is a stored record.
-/// That is one of the step's best rows, or a record that only the application can evaluate.
+/// It is the value of the first pair of the step's <see cref="RangeResult"/>. The next pair may have <see cref="PackedRows"/>.
+/// Each further pair is a stored record. That is one of the step's best rows, or a record that only the application can evaluate.
 /// </remarks>
 /// <param name="Next">Where the next step goes on.</param>
 /// <param name="RecordsRead">How many records the step has read.</param>
@@ -26,18 +26,34 @@ internal sealed record ScanResponse(
     /// </summary>
     public bool ChecksArithmetic { get; init; }
 
+    /// <summary>Whether the step has followed <see cref="ScanRequest.Except"/>, and the cluster takes a <see cref="MatchCondition"/>.</summary>
+    public bool ServesTransaction { get; init; }
+
+    /// <summary>Whether the step has ended because of <see cref="ScanRequest.EndsInTies"/>.</summary>
+    public bool IsInTies { get; init; }
+
+    /// <summary>Whether the second pair has <see cref="PackedRows"/>.</summary>
+    public bool HasPackedRows { get; init; }
+
     public static ScanResponse Read(RangeResult step) =>
         JsonSerializer.Deserialize(step.KeyValues[0].Value.Span, ScanJson.Default.ScanResponse)!;
 
-    public KeyValue ToPair() =>
-        new(
-            "scan"u8.ToArray(),
-            JsonSerializer.SerializeToUtf8Bytes(this, ScanJson.Default.ScanResponse),
-            default,
-            default,
-            0,
-            LeaseId.None
-        );
+    /// <summary>Returns the pairs of a step with these rows.</summary>
+    public List<KeyValue> ToPairs(IEnumerable<Row> rows)
+    {
+        List<Row> packed = [.. rows.Where(static row => row.Record is null)];
+        ScanResponse response = this with { HasPackedRows = packed.Count > 0 };
+        List<KeyValue> pairs = [PairOf(JsonSerializer.SerializeToUtf8Bytes(response, ScanJson.Default.ScanResponse))];
+        if (response.HasPackedRows)
+        {
+            pairs.Add(PairOf(PackedRows.Write(packed)));
+        }
+
+        pairs.AddRange(rows.Select(static row => row.Record).OfType<KeyValue>());
+        return pairs;
+    }
+
+    private static KeyValue PairOf(byte[] value) => new("scan"u8.ToArray(), value, default, default, 0, LeaseId.None);
 }
 
 /// <summary>One group, in the form in which a step returns it.</summary>

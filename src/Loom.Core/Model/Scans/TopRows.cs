@@ -7,39 +7,54 @@ namespace Loom.Core.Model;
 /// <param name="maxBytes">The max memory of the rows. With large rows it keeps fewer than the limit, but at least one.</param>
 internal sealed class TopRows(RowOrder order, long limit, long maxBytes)
 {
-    // The rows stay in this list as long as they arrive in order, as from the keys or an index, and so need no sort.
-    private readonly List<Row> ordered = [];
+    // The rows stay in this list until one of them must go. So they are sorted once, or never if they arrive in order.
+    private List<Row> listed = [];
+    private bool isSorted = true;
 
-    // Otherwise they are all in this heap. The last row is on top, because it is the next to go.
-    private readonly PriorityQueue<Row, RowPlace> heap = new(Comparer<RowPlace>.Create((x, y) => order.Compare(y, x)));
+    // From then on they are in this heap. The last row is on top, because it is the next to go.
+    private PriorityQueue<Row, RowPlace>? heap;
 
-    public int Count => ordered.Count + heap.Count;
+    public int Count => heap?.Count ?? listed.Count;
 
     public long Bytes { get; private set; }
+
+    /// <summary>The part of <see cref="Bytes"/> that <see cref="ForgetContents"/> would free.</summary>
+    public long ContentBytes { get; private set; }
 
     /// <summary>The place behind which no row is wanted any more, or null while there is room.</summary>
     public RowPlace? Bound { get; private set; }
 
     /// <summary>The place of the last row, or null if there is none.</summary>
-    public RowPlace? Last =>
-        heap.Count > 0 ? heap.Peek().Place
-        : ordered.Count > 0 ? ordered[^1].Place
-        : null;
+    public RowPlace? Last { get; private set; }
 
-    public IEnumerable<Row> Unsorted => heap.Count > 0 ? heap.UnorderedItems.Select(one => one.Element) : ordered;
+    public IEnumerable<Row> Unsorted => heap?.UnorderedItems.Select(one => one.Element) ?? listed;
 
     /// <summary>Adds a row that comes before <see cref="Bound"/>.</summary>
     public void Add(Row row)
     {
         Insert(row);
-        Bytes += row.Bytes;
+        Weigh(row, 1);
         bool isFull = Count >= limit || Bytes > maxBytes;
         while (Count > 1 && (Count > limit || Bytes > maxBytes))
         {
-            Bytes -= RemoveLast().Bytes;
+            RemoveLast();
         }
 
         Bound = isFull ? Last : Bound;
+    }
+
+    /// <summary>Takes no row behind the last one from now on. There must be one.</summary>
+    public void Close() => Bound = Last;
+
+    /// <summary>Keeps only the places of the rows. A row that fails keeps its record, which its error names.</summary>
+    public void ForgetContents()
+    {
+        foreach (Row row in Unsorted.Where(static row => row.Failure == ArithmeticFailure.None))
+        {
+            Weigh(row, -1);
+            (row.Record, row.Columns) = (null, null);
+            Weigh(row, 1);
+        }
     }
 
     /// <summary>Drops all rows, which count towards the limit all the same. It must have no bound yet.</summary>
@@ -47,48 +62,56 @@ internal sealed class TopRows(RowOrder order, long limit, long maxBytes)
     public void Drop(long others = 0)
     {
         limit -= Count + others;
-        ordered.Clear();
-        heap.Clear();
-        Bytes = 0;
+        listed.Clear();
+        (isSorted, Last, Bytes, ContentBytes) = (true, null, 0, 0);
     }
 
-    public List<Row> ToSortedList()
+    /// <summary>Returns the rows in their order. The list then belongs to the caller, and no row may be added.</summary>
+    public List<Row> TakeSorted()
     {
-        List<Row> sorted = [.. Unsorted];
-        if (heap.Count > 0)
+        List<Row> rows = heap is null ? listed : [.. Unsorted];
+        if (!isSorted)
         {
-            sorted.Sort((x, y) => order.Compare(x.Place, y.Place));
+            rows.Sort((x, y) => order.Compare(x.Place, y.Place));
         }
 
-        return sorted;
+        (listed, heap) = ([], null);
+        return rows;
+    }
+
+    private void Weigh(Row row, int sign)
+    {
+        Bytes += sign * row.Bytes;
+        ContentBytes += sign * row.ContentBytes;
     }
 
     private void Insert(Row row)
     {
-        if (heap.Count == 0 && (ordered.Count == 0 || order.Compare(ordered[^1].Place, row.Place) < 0))
+        bool isLast = Last is null || order.Compare(Last, row.Place) < 0;
+        Last = isLast ? row.Place : Last;
+        isSorted &= isLast;
+        if (heap is null)
         {
-            ordered.Add(row);
-            return;
+            listed.Add(row);
         }
-
-        if (ordered.Count > 0)
+        else
         {
-            heap.EnqueueRange(ordered.Select(one => (one, one.Place)));
-            ordered.Clear();
+            heap.Enqueue(row, row.Place);
         }
-
-        heap.Enqueue(row, row.Place);
     }
 
-    private Row RemoveLast()
+    private void RemoveLast()
     {
-        if (heap.Count > 0)
+        if (heap is null)
         {
-            return heap.Dequeue();
+            heap = new(
+                listed.Select(one => (one, one.Place)),
+                Comparer<RowPlace>.Create((x, y) => order.Compare(y, x))
+            );
+            (listed, isSorted) = ([], false);
         }
 
-        Row last = ordered[^1];
-        ordered.RemoveAt(ordered.Count - 1);
-        return last;
+        Weigh(heap.Dequeue(), -1);
+        Last = heap.Peek().Place;
     }
 }

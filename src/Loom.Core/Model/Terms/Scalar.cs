@@ -93,6 +93,9 @@ internal readonly struct Scalar : IEquatable<Scalar>
 
     public int Length => array is null ? 0 : (int)high;
 
+    /// <summary>All of a value that is neither text nor JSON, beside its kind (<see cref="OfBits"/>).</summary>
+    public UInt128 Bits => new(high, low);
+
     private int Start => array is null ? 0 : (int)low;
 
     public static Scalar Of(bool value) => new(ScalarKind.Bool, value ? 1UL : 0UL);
@@ -125,6 +128,8 @@ internal readonly struct Scalar : IEquatable<Scalar>
         );
 
     public static Scalar Of(string value) => OfText(Encoding.UTF8.GetBytes(value));
+
+    public static Scalar OfBits(ScalarKind kind, UInt128 bits) => new(kind, bits);
 
     public static Scalar OfText(ReadOnlyMemory<byte> utf8) => OfBytes(ScalarKind.Text, utf8);
 

@@ -58,9 +58,15 @@ internal sealed class Commit(LoomTransaction run, ExceptionDispatchInfo? error)
 
         foreach (Compare read in reads.Set.Conditions)
         {
-            if (reads.Set.IsFirstOfRead(read) && (includesAllReads || ChangesRange(written, read.Range)))
+            // Most writes to its range do not conflict with the matches of a query, so only a loser waits for them.
+            bool mayConflict = read.Source != RangeSource.Matches || reads.FollowsLoss;
+            if (
+                mayConflict
+                && reads.Set.RangeReadBy(read) is { } range
+                && (includesAllReads || ChangesRange(written, range))
+            )
             {
-                keys.Add(read.Range);
+                keys.Add(range);
             }
         }
 

@@ -68,6 +68,7 @@ internal sealed class CommitCall : IDisposable
         {
             LentEarlier = lentObjects,
             IsRehearsal = isRehearsal,
+            FollowsLoss = call.Losses > 0,
         };
         isRehearsal = false;
         runBeganAt = Stopwatch.GetTimestamp();

@@ -1,4 +1,5 @@
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Core.Records;
 
@@ -66,14 +67,15 @@ internal sealed class FailureSearch(QuerySource source, PlanChoice choice, Query
         // A scan for groups computes the filter and the sort keys of each record, and keeps no row.
         StoreQuery all = query with { After = null, Skip = 0, Take = null, Grouping = new([], []), KnownTypes = null };
         StoreQuery planned = all with { Filter = candidates == Term.True ? null : candidates, Order = RowOrder.OfKeys };
+        using MemoryShare share = new(QueryMemory.Current);
         QueryPlan plan = await choice.ChooseAsync(planned, ct).ConfigureAwait(false);
         try
         {
-            await reads.ScanAsync(all, plan, ct).ConfigureAwait(false);
+            await reads.ScanAsync(all, plan, share, ct).ConfigureAwait(false);
         }
         catch (LoomException error) when (plan.Index is not null && PlanChoice.IsOfIndex(error))
         {
-            await reads.ScanAsync(all, new QueryPlanner(source.Map, planned).ByKeys(), ct).ConfigureAwait(false);
+            await reads.ScanAsync(all, new QueryPlanner(source.Map, planned).ByKeys(), share, ct).ConfigureAwait(false);
         }
 
         searched.Add((candidates, query.Order));

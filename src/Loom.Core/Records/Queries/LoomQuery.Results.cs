@@ -31,11 +31,11 @@ public partial class LoomQuery<T> : IJsonOnSerializing
         where TBy : notnull => (await ToListAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(key, element);
 
     /// <summary>
-    /// Streams the results from one revision, and holds at most about 32 MiB of them at a time. Each LINQ call on the stream
+    /// Streams the results from one revision, and reads a few hundred records at a time. Each LINQ call on the stream
     /// runs in C#, so this is also the way to go on where the store cannot.
     /// </summary>
     /// <remarks>In a transaction, it sees the writes that were made before it began. So a loop never meets its own results.</remarks>
-    public IAsyncEnumerable<T> AsAsyncEnumerable() => QueryResults.StreamAsync<T>(Model, mayStopEarly: true, default);
+    public IAsyncEnumerable<T> AsAsyncEnumerable() => QueryResults.StreamAsync<T>(Model, default);
 
     /// <summary>Lets <c>await foreach</c> stream the results, as <see cref="AsAsyncEnumerable"/> does.</summary>
     /// <remarks>A query is no <see cref="IAsyncEnumerable{T}"/>, because that would let a LINQ call run in C# by accident.</remarks>

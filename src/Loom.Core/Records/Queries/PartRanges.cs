@@ -37,9 +37,9 @@ internal sealed class PartRanges(KeyRange all, bool isIndex)
     public bool IsSorted(Term part) => isIndex || part.FormKind != ScalarKind.Text;
 
     /// <summary>Fixes the next part to these values, unless that makes too many ranges.</summary>
-    public bool TryFix(Term part, Scalar[] values)
+    public bool TryFix(Term part, Scalar[] values, long maxRanges)
     {
-        if (!Array.TrueForAll(values, Fits) || (long)Prefixes.Count * values.Length > ScanRequest.MaxRanges)
+        if (!Array.TrueForAll(values, Fits) || (long)Prefixes.Count * values.Length > maxRanges)
         {
             return false;
         }

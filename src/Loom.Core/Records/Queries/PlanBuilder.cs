@@ -18,6 +18,11 @@ internal sealed class PlanBuilder(
     Constraint[] constraints
 )
 {
+    private const int MaxRanges = 100_000;
+
+    /// <summary>A long list may be combined with a short one of this length, such as a few states.</summary>
+    private const int RangesForEachValue = 8;
+
     private readonly PartRanges ranges = new(all, isIndex: index is not null);
     private readonly HashSet<Term> served = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<Term> guaranteed = new(ReferenceEqualityComparer.Instance);
@@ -64,8 +69,19 @@ internal sealed class PlanBuilder(
 
         // Even a query that nothing can match reads once, which checks its rights and gives it a revision.
         ScanRange[] read = isEmpty ? [new(all.Start.ToArray(), [.. all.Start.Span, 0])] : [.. found];
+        TieOrder? ties =
+            index is not null
+            && isDescending is not null
+            && !isInOrder
+            && !hasRepeats
+            && !isEmpty
+            && query.Grouping is null
+                ? TieOrder.Of(Order, sortedParts.Count, parts, sortedParts.Max() + 1, !descends)
+                : null;
         return new(index, read, served)
         {
+            Ties = ties,
+            Cursor = ties is null ? null : CursorParts(),
             IsDescending = descends,
             SortedKeys =
                 query.Grouping is not null ? 0
@@ -95,7 +111,10 @@ internal sealed class PlanBuilder(
         {
             Constraint[] limits = Array.FindAll(constraints, one => one.Subject.Equals(parts[fixedParts]));
             Constraint? values = limits.Where(one => one.Kind == ConstraintKind.OneOf).MinBy(one => one.Values.Length);
-            if (values is not null && ranges.TryFix(parts[fixedParts], values.Values))
+            if (
+                values is not null
+                && ranges.TryFix(parts[fixedParts], values.Values, MaxRangesWith(values.Values.Length))
+            )
             {
                 NoteServed(values.Condition, isExact: true);
                 continue;
@@ -112,6 +131,16 @@ internal sealed class PlanBuilder(
             return;
         }
     }
+
+    /// <summary>Returns the max number of ranges after a further list. Each costs a seek, so they may grow only as the lists do.</summary>
+    private long MaxRangesWith(int values) =>
+        query.TakesFewRanges || index?.Definition.Selector.Each is not null
+            ? ScanRequest.MaxRanges
+            : Math.Clamp(
+                RangesForEachValue * Math.Max(values, ranges.Prefixes.Count),
+                ScanRequest.MaxRanges,
+                MaxRanges
+            );
 
     /// <summary>Finds the sort keys by which each range is sorted, and returns whether it is in the very order of the results.</summary>
     private bool MatchOrder()
@@ -155,15 +184,32 @@ internal sealed class PlanBuilder(
 
         // The place itself stays in the range, and so do its ties. The scan leaves out what it must.
         byte[] end = PartRanges.Behind(position);
-        return descends
-            ? range with
+        return descends ? range.Before(end) : range.From(position);
+    }
+
+    /// <inheritdoc cref="QueryPlan.Cursor"/>
+    private byte[]?[]? CursorParts()
+    {
+        if (query.After is not { } after || !PartRanges.Fits(Scalar.OfText(after.Id)))
+        {
+            return null;
+        }
+
+        byte[]?[] cursor = [.. new byte[]?[parts.Length], after.Id];
+        for (int part = 0; part < parts.Length; part++)
+        {
+            if (Array.FindIndex(Order.Keys, key => key.Term.Equals(parts[part])) is >= 0 and var key)
             {
-                End = end.AsSpan().SequenceCompareTo(range.End) < 0 ? end : range.End,
+                if (!ranges.CanEncode(parts[part], after.Values[key]))
+                {
+                    return null;
+                }
+
+                cursor[part] = ranges.Encode(after.Values[key]);
             }
-            : range with
-            {
-                Start = position.AsSpan().SequenceCompareTo(range.Start) > 0 ? position : range.Start,
-            };
+        }
+
+        return cursor;
     }
 
     /// <summary>Returns the leading parts that a place would have in the range of a prefix, or null if that is not known.</summary>

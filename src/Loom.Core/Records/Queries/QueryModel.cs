@@ -8,8 +8,8 @@ internal interface ITypedMap : IQueriedMap
 {
     RecordParameters Parameters { get; }
 
-    /// <summary>Reads the key of a stored record.</summary>
-    object KeyOf(KeyValue record);
+    /// <summary>Reads the key of a record from its id.</summary>
+    object KeyOf(ReadOnlyMemory<byte> id);
 
     /// <summary>Reads a stored record. In a transaction the result is the one object of its key.</summary>
     object ValueOf(KeyValue record, Reader reader);

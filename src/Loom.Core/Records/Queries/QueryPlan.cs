@@ -14,6 +14,15 @@ internal sealed record QueryPlan(IndexLayout? Index, ScanRange[] Ranges, IReadOn
     /// <inheritdoc cref="ScanRequest.SortedKeys"/>
     public int SortedKeys { get; init; }
 
+    /// <summary>How records that tie in the <see cref="SortedKeys"/> are sorted in the other direction, or null if they are not.</summary>
+    public TieOrder? Ties { get; init; }
+
+    /// <summary>
+    /// For <see cref="Ties"/>, the place behind which the query starts: its value in each part of the index that is a sort key,
+    /// and then its id. It is null without such a place.
+    /// </summary>
+    public byte[]?[]? Cursor { get; init; }
+
     /// <inheritdoc cref="ScanRequest.HasRepeats"/>
     public bool HasRepeats { get; init; }
 
@@ -31,6 +40,9 @@ internal sealed record QueryPlan(IndexLayout? Index, ScanRange[] Ranges, IReadOn
     /// <summary>The one range that covers all.</summary>
     public KeyRange Hull => IsDescending ? new(Ranges[^1].Start, Ranges[0].End) : new(Ranges[0].Start, Ranges[^1].End);
 
+    /// <summary>The number of sort keys that the plan serves if it turns around in its ties.</summary>
+    private int KeysInAnyDirection => Ties?.Deepest.SortedKeys ?? SortedKeys;
+
     /// <summary>Returns the read of one of the ranges.</summary>
     public RangeQuery ReadOf(KeyRange range, Revision at) =>
         new(range)
@@ -41,5 +53,8 @@ internal sealed record QueryPlan(IndexLayout? Index, ScanRange[] Ranges, IReadOn
         };
 
     /// <summary>Returns whether this plan serves all that another does, and so is no slower on any data.</summary>
-    public bool Covers(QueryPlan other) => Served.IsSupersetOf(other.Served) && SortedKeys >= other.SortedKeys;
+    public bool Covers(QueryPlan other) =>
+        Served.IsSupersetOf(other.Served)
+        && SortedKeys >= other.SortedKeys
+        && KeysInAnyDirection >= other.KeysInAnyDirection;
 }

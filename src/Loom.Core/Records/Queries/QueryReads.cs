@@ -1,29 +1,34 @@
 using System.Diagnostics;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
+using Loom.Core.Transactions;
 
 namespace Loom.Core.Records;
 
 /// <summary>Reads what a plan names, and feeds it to a <see cref="QueryScan"/>. All its reads are at the revision of the first.</summary>
 /// <remarks>
-/// The store evaluates the records where it can, and returns only the best of each step. The caller reads them itself in a
-/// transaction, which must see its own writes and protect what it has read, and if a term needs the application's code.
+/// The store evaluates the records where it can, and returns only the best of each step. The caller reads them itself if a term
+/// needs the application's code, and in a transaction whose conditions protect each record that it reads.
 /// </remarks>
 internal sealed class QueryReads(QuerySource source)
 {
-    /// <summary>The max memory of the rows, or of the groups, that a query holds at a time.</summary>
-    public const long MaxBytes = 32 << 20;
-
-    private const long MaxGroupBytes = 2 * MaxBytes;
-
-    /// <summary>A bound only spares the store work, so a large one is not sent.</summary>
-    private const int MaxBoundBytes = 16 << 10;
-
-    private const int FirstPage = 256;
-
     /// <summary>The time after which the further steps of a query count as long (<see cref="ScanRequest.IsLong"/>).</summary>
     private static readonly TimeSpan LongTime = TimeSpan.FromMilliseconds(20);
 
     private readonly long start = Stopwatch.GetTimestamp();
+
+    // Whether a server or the cluster has turned out to be too old for the steps of this query.
+    private bool isStoreUnfit;
+    private bool hasReadMany;
+
+    private enum Way
+    {
+        InStore,
+        InCaller,
+
+        /// <summary>In the caller, unless it turns out to read many records (<see cref="TransactionScan"/>).</summary>
+        InCallerIfFew,
+    }
 
     /// <summary>The reader, which sees the writes that its transaction had made when the query began, and no later ones.</summary>
     public Reader Reader { get; } = source.Reader.ForQuery();
@@ -39,7 +44,15 @@ internal sealed class QueryReads(QuerySource source)
     /// <summary>Whether the last scan has run in the store.</summary>
     public bool RanInStore { get; private set; } = true;
 
+    /// <inheritdoc cref="ScanRequest.IsLong"/>
+    public bool IsLong => HasRead && Stopwatch.GetElapsedTime(start) > LongTime;
+
+    /// <summary>The <see cref="ScanPosition.SweptKeys"/> of the last step, which also holds for the first of the next pass.</summary>
+    public int SweptKeys { get; private set; }
+
     private bool HasRead { get; set; }
+
+    private TransactionScan? InTransaction => Reader.Transaction is null ? null : field ??= new(Reader, Map);
 
     private MapIndexes Map => source.Map.Indexes;
 
@@ -65,178 +78,180 @@ internal sealed class QueryReads(QuerySource source)
     }
 
     /// <summary>Scans the ranges of a plan, for the groups of a query or for its first rows.</summary>
-    public async ValueTask<QueryScan> ScanAsync(StoreQuery query, QueryPlan plan, CancellationToken ct)
-    {
-        ScanRequest request = new(plan.Ranges, query.Order)
-        {
-            Filter = query.Filter,
-            Grouping = query.Grouping,
-            KnownTypes = query.Grouping is null ? null : query.KnownTypes,
-            Version = Map.Version,
-
-            // A skipped row whose filter fails must still reach the caller.
-            Skip = FailingTerms.MayFail(query.Filter) ? 0 : query.Skip,
-            Limit = query.Skip + (query.Take ?? long.MaxValue / 2),
-            After = query.After,
-            SortedKeys = plan.SortedKeys,
-            HasRepeats = plan.HasRepeats,
-        };
-        RecordFeed feed = new(source.Map, query);
-        QueryScan? inStore =
-            Reader.Transaction is null && !feed.NeedsAllRecords
-                ? await ScanInStoreAsync(request, plan, feed, ct).ConfigureAwait(false)
-                : null;
-        RanInStore = inStore is not null;
-        return inStore ?? await ScanHereAsync(request, plan, feed, ct).ConfigureAwait(false);
-    }
-
-    /// <summary>Returns the request for the next step, which need not return what the caller has already.</summary>
-    private static ScanRequest Next(ScanRequest first, QueryScan scan, ScanPosition from)
-    {
-        bool arrivesInOrder = first.Ranges.Length == 1 && first.SortedKeys > first.Order.Keys.Length;
-        long passed = scan.Skipped + scan.Rows.Count;
-        return first with
-        {
-            From = from,
-            Before = scan.Rows.Bound is { } bound && Row.BytesOf(bound.Values) <= MaxBoundBytes ? bound : null,
-            Skip = scan.Rows.Bound is null ? Math.Max(0, first.Skip - passed) : 0,
-            Limit = Math.Max(1, first.Limit - (arrivesInOrder ? passed : scan.Skipped)),
-        };
-    }
-
-    /// <returns>The scan, or null if a server of version 0.9 might hide a failure of its arithmetic.</returns>
-    private async ValueTask<QueryScan?> ScanInStoreAsync(
-        ScanRequest first,
+    /// <param name="query">The query.</param>
+    /// <param name="plan">The plan.</param>
+    /// <param name="share">Takes the memory of the results. If that is used up, the scan waits and starts again.</param>
+    /// <param name="ct">Stops the reading.</param>
+    /// <exception cref="LoomException">Overloaded: the memory has not become free.</exception>
+    public async ValueTask<QueryScan> ScanAsync(
+        StoreQuery query,
         QueryPlan plan,
-        RecordFeed feed,
+        MemoryShare share,
         CancellationToken ct
     )
     {
-        // A step returns its records in no particular order, so only the store can tell which rows to skip.
-        QueryScan scan = new(first, feed.Evaluator, MaxBytes) { MaySkip = false };
         long matchedBefore = RecordsMatched;
-        bool mayFail = first.MayFail();
-        ScanRequest request = first;
+        bool keepsOnlyPlaces = false;
         while (true)
         {
-            RangeQuery read = plan.ReadOf(plan.Hull, Revision) with { Scan = request };
-
-            // This step reads about as many records as it returns. A client lets such a read share a request with other calls.
-            if (plan.ServesAll && (plan.SortedKeys > 0 || plan.IsUnique) && request.Grouping is null)
-            {
-                read = read with
-                {
-                    Limit = Math.Min(request.Limit, int.MaxValue) * request.Ranges.Length,
-                    SkipsCount = true,
-                };
-            }
-
-            RangeResult step = await Reader.RangeAsync(read, ConsistencyFor(plan), ct).ConfigureAwait(false);
-            NoteRead(step.Revision);
-            ScanResponse response = ScanResponse.Read(step);
-            await Reader.CheckShapeAsync(Map.Shape, response.RecordsRead > 0, ct).ConfigureAwait(false);
-            if (mayFail && !response.ChecksArithmetic)
-            {
-                RecordsMatched = matchedBefore;
-                return null;
-            }
-
-            bool isRangeDone = Merge(step, response, plan, feed, scan);
-            if (response.Next.Range == first.Ranges.Length || (isRangeDone && first.Ranges.Length == 1))
+            (QueryScan? scan, long lackedBytes) = await TryScanAsync().ConfigureAwait(false);
+            if (scan is not null)
             {
                 return scan;
             }
 
-            request = Next(first, scan, response.Next) with { IsLong = Stopwatch.GetElapsedTime(start) > LongTime };
-            ct.ThrowIfCancellationRequested();
-        }
-    }
-
-    /// <summary>Adds what a step has returned, and returns whether one of its records has ended its range.</summary>
-    private bool Merge(RangeResult step, ScanResponse response, QueryPlan plan, RecordFeed feed, QueryScan scan)
-    {
-        RecordsRead += response.RecordsRead;
-        RecordsMatched += response.RecordsMatched;
-        if (response.Skipped > 0)
-        {
-            scan.NoteSkipped(response.Skipped);
-        }
-
-        foreach (GroupState group in response.Groups)
-        {
-            scan.Groups!.Merge(group);
-        }
-
-        bool isRangeDone = false;
-        for (int i = 1; i < step.KeyValues.Count; i++)
-        {
-            feed.Add(scan, step.KeyValues[i], plan.Index);
-            isRangeDone |= scan.IsRangeDone;
-        }
-
-        RequireFewGroups(scan);
-        return isRangeDone;
-    }
-
-    private async ValueTask<QueryScan> ScanHereAsync(
-        ScanRequest request,
-        QueryPlan plan,
-        RecordFeed feed,
-        CancellationToken ct
-    )
-    {
-        QueryScan scan = new(request, feed.Evaluator, MaxBytes);
-
-        // A transaction conflicts with a write to any key that it has read, so it starts with no more than it may need.
-        long firstPage = plan.SortedKeys > 0 ? Math.Min(request.Limit + 1, FirstPage) : FirstPage;
-        foreach (ScanRange range in plan.Ranges)
-        {
-            RangeRecords records = await OpenAsync(
-                    plan,
-                    plan.ReadOf(range.Keys, Revision) with
-                    {
-                        Limit = firstPage,
-                    },
-                    ct
-                )
-                .ConfigureAwait(false);
-            await foreach (
-                (ReadOnlyMemory<byte> position, KeyValue record) in records.ReadAsync(ct).ConfigureAwait(false)
-            )
+            RecordsMatched = matchedBefore;
+            if (lackedBytes > 0)
             {
-                RecordsRead++;
-                if (plan.HasRepeats && !IsFirstEntry(plan, position, record))
-                {
-                    continue;
-                }
-
-                feed.Add(scan, record, plan.Index);
-                RequireFewGroups(scan);
-                if (scan.IsRangeDone)
-                {
-                    break;
-                }
+                await TransactionReads.WatchCurrentAsync(WaitAsync(lackedBytes)).ConfigureAwait(false);
             }
         }
 
-        RecordsMatched += scan.Matched;
-        return scan;
+        // The pass is local to this function, so that its rows are garbage during the wait.
+        async ValueTask<(QueryScan?, long LackedBytes)> TryScanAsync()
+        {
+            Way way = await ChooseWayAsync(query, plan, ct).ConfigureAwait(false);
+            QueryPass pass = new(
+                source.Map,
+                query,
+                way == Way.InCaller ? WithFewRanges(query, plan) : plan,
+                share,
+                way == Way.InStore ? InTransaction?.OwnIds : null
+            )
+            {
+                Claim = Reader.At is { IsSynchronous: true } ? MemoryClaim.Urgent : MemoryClaim.InTurn,
+            };
+            if (keepsOnlyPlaces)
+            {
+                pass.KeepOnlyPlaces();
+            }
+
+            RanInStore = way == Way.InStore;
+            bool isUsable = await TryRunAsync(pass, way, ct).ConfigureAwait(false);
+            keepsOnlyPlaces = pass.Scan.KeepsOnlyPlaces;
+            return (isUsable && pass.LackedBytes == 0 ? pass.Scan : null, pass.LackedBytes);
+        }
+
+        async ValueTask<bool> WaitAsync(long bytes)
+        {
+            await share.WaitAsync(bytes, ct).ConfigureAwait(false);
+            return true;
+        }
     }
 
-    private bool IsFirstEntry(QueryPlan plan, ReadOnlyMemory<byte> position, KeyValue record)
+    /// <summary>Notes that a row of the last pass reaches the caller, so that its transaction knows the record as read.</summary>
+    public void NoteReturned(Row row)
     {
-        Evaluator stored = new();
-        stored.Load(Map.Keys.IdOf(record.Key), RecordVersion.Split(record.Value).Value);
-        return ScanRepeats.IsFirstEntry(plan.Index!.Definition, plan.Ranges, position, stored);
+        if (RanInStore && row.Record is { } record)
+        {
+            Reader.Transaction?.NoteProtected(record);
+        }
     }
 
-    private async ValueTask<RangeRecords> OpenAsync(QueryPlan plan, RangeQuery first, CancellationToken ct)
+    /// <summary>Gives their contents to rows that have only their places.</summary>
+    public async ValueTask FetchAsync(StoreQuery query, List<Row> rows, CancellationToken ct)
+    {
+        IEnumerable<byte[]> keys = rows.Select(row => Map.Keys.Record(row.Place.Id));
+        KeyValue?[] records =
+            RanInStore && InTransaction is { } scan
+                ? await scan.GetManyAsync(keys, ct).ConfigureAwait(false)
+                : await Reader.GetManyAsync(keys, Revision, ct).ConfigureAwait(false);
+        RecordsRead += records.Length;
+        RecordFeed feed = new(source.Map, query);
+        for (int i = 0; i < records.Length; i++)
+        {
+            // The place was found at the same revision, so the record exists.
+            feed.Fill(rows[i], records[i]!);
+        }
+    }
+
+    /// <summary>Lets the store run one step.</summary>
+    public async ValueTask<(RangeResult, ScanResponse)> StepAsync(
+        QueryPlan plan,
+        ScanRequest request,
+        CancellationToken ct
+    )
+    {
+        RangeQuery read = plan.ReadOf(plan.Hull, Revision) with { Scan = request };
+
+        // This step reads about as many records as it returns. A client lets such a read share a request with other calls.
+        if (plan.ServesAll && (plan.SortedKeys > 0 || plan.IsUnique) && request.Grouping is null)
+        {
+            read = read with
+            {
+                Limit = Math.Min(request.Limit, int.MaxValue) * request.Ranges.Length,
+                SkipsCount = true,
+            };
+        }
+
+        RangeResult step = await Reader.Unprotected().RangeAsync(read, ConsistencyFor(plan), ct).ConfigureAwait(false);
+        NoteRead(Reader.Transaction is { } run ? new(run.Revision) : step.Revision);
+        ScanResponse response = ScanResponse.Read(step);
+        await Reader.CheckShapeAsync(Map.Shape, response.RecordsRead > 0, ct).ConfigureAwait(false);
+        RecordsRead += response.RecordsRead;
+        RecordsMatched += response.RecordsMatched;
+        SweptKeys = response.Next.SweptKeys;
+        return (step, response);
+    }
+
+    /// <summary>Starts to read one range into the caller.</summary>
+    public async ValueTask<RangeRecords> OpenAsync(QueryPlan plan, RangeQuery first, CancellationToken ct)
     {
         RangeRecords records = await RangeRecords
             .OpenAsync(Reader, Map, plan.Index, first, ConsistencyFor(plan), ct)
             .ConfigureAwait(false);
         NoteRead(records.Revision);
         return records;
+    }
+
+    private async ValueTask<Way> ChooseWayAsync(StoreQuery query, QueryPlan plan, CancellationToken ct)
+    {
+        if (isStoreUnfit || new RecordFeed(source.Map, query).NeedsAllRecords)
+        {
+            return Way.InCaller;
+        }
+
+        if (InTransaction is not { } scan)
+        {
+            return Way.InStore;
+        }
+
+        // An older revision needs no protection, and has none of the transaction's writes.
+        return source.At.Number > 0 || !TransactionScan.Helps(plan) ? Way.InCaller
+            : !hasReadMany && scan.TriesFewFirst(plan) ? Way.InCallerIfFew
+            : await scan.TryPrepareAsync(ct).ConfigureAwait(false) ? Way.InStore
+            : Way.InCaller;
+    }
+
+    /// <summary>Returns a plan for the caller, whom each range costs a request, and in a transaction some conditions.</summary>
+    private QueryPlan WithFewRanges(StoreQuery query, QueryPlan plan) =>
+        plan.Ranges.Length <= ScanRequest.MaxRanges || (Reader is { Store: ILoomLocalStore, Transaction: null })
+            ? plan
+            : new QueryPlanner(source.Map, query with { TakesFewRanges = true }).ByKeys();
+
+    /// <returns>False if the pass must start again in another way.</returns>
+    private async ValueTask<bool> TryRunAsync(QueryPass pass, Way way, CancellationToken ct)
+    {
+        if (way == Way.InStore)
+        {
+            StoreSteps steps = new(this, pass);
+            isStoreUnfit = InTransaction is { } scan
+                ? !await scan.TryRunAsync(steps, pass, ct).ConfigureAwait(false)
+                : !await steps.TryRunAsync(ct).ConfigureAwait(false);
+            return !isStoreUnfit;
+        }
+
+        CallerScan here = new(
+            this,
+            pass,
+            Map.Keys,
+            way == Way.InCallerIfFew ? TransactionScan.FewRecords : long.MaxValue
+        );
+        await here.RunAsync(ct).ConfigureAwait(false);
+        RecordsRead += here.RecordsRead;
+        RecordsMatched += pass.Scan.Matched;
+        hasReadMany |= here.HasGivenUp;
+        return !here.HasGivenUp;
     }
 
     /// <summary>
@@ -253,13 +268,5 @@ internal sealed class QueryReads(QuerySource source)
     {
         HasRead = true;
         Revision = Revision.Number > 0 ? Revision : current;
-    }
-
-    private void RequireFewGroups(QueryScan scan)
-    {
-        if (scan.Groups?.Bytes > MaxGroupBytes)
-        {
-            throw QueryErrors.TooManyGroups(Map.Name, MaxGroupBytes);
-        }
     }
 }

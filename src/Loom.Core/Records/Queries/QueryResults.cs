@@ -8,28 +8,39 @@ namespace Loom.Core.Records;
 internal static class QueryResults
 {
     private const int MaxPageRows = 10_000;
+    private const long MaxPageBytes = 32 << 20;
 
     public static async IAsyncEnumerable<T> StreamAsync<T>(
         QueryModel model,
-        bool mayStopEarly,
         [EnumeratorCancellation] CancellationToken ct
     )
     {
         QueryTranslation translation = new(model, returnsRows: true);
         using QueryRun run = new(model.Source);
         Func<Row, object?> make = translation.Materializer(TrackerOf(model, run));
-        await foreach (Row row in run.RowsAsync(translation.Query, mayStopEarly, ct).ConfigureAwait(false))
+        await foreach (Row row in run.RowsAsync(translation.Query, mayStopEarly: true, ct).ConfigureAwait(false))
         {
             yield return (T)make(row)!;
         }
     }
 
-    public static async Task<List<T>> ListAsync<T>(QueryModel model, CancellationToken ct) =>
-        await StreamAsync<T>(model, mayStopEarly: false, ct).ToListAsync(ct).ConfigureAwait(false);
+    public static async Task<List<T>> ListAsync<T>(QueryModel model, CancellationToken ct)
+    {
+        QueryTranslation translation = new(model, returnsRows: true);
+        using QueryRun run = new(model.Source);
+        Func<Row, object?> make = translation.Materializer(TrackerOf(model, run));
+        List<T> results = [];
+        await foreach (Row row in run.RowsAsync(translation.Query, mayStopEarly: false, ct).ConfigureAwait(false))
+        {
+            results.Add((T)make(row)!);
+        }
+
+        return results;
+    }
 
     public static async Task<bool> AnyAsync(QueryModel model, CancellationToken ct)
     {
-        StoreQuery query = new QueryTranslation(model, returnsRows: false).Query.Limited(1);
+        StoreQuery query = new QueryTranslation(model, returnsRows: false).Query.Limited(1) with { Columns = [] };
         using QueryRun run = new(model.Source);
 
         // If the filter can fail, it matters which row comes first.
@@ -81,7 +92,7 @@ internal static class QueryResults
     public static async Task<QueryExplanation> ExplainAsync(QueryModel model, CancellationToken ct)
     {
         // A GroupBy can be explained before it has its Select.
-        StoreQuery query = new QueryTranslation(model, returnsRows: false).Query;
+        StoreQuery query = new QueryTranslation(model, returnsRows: model.Groups is null).Query;
         using QueryRun run = new(model.Source) { IsTrial = true };
         await run.RowsAsync(query, mayStopEarly: false, ct).LongCountAsync(ct).ConfigureAwait(false);
         return run.Explain();
@@ -112,26 +123,32 @@ internal static class QueryResults
             After = start.Place,
             Take = size + 1,
         };
-        (List<Row> rows, bool hasMore) = await TakeAsync(run.RowsAsync(query, mayStopEarly: false, ct), size)
+        Func<Row, object?> make = translation.Materializer(TrackerOf(model, run));
+        (List<T> items, RowPlace? first, RowPlace? beforeMore) = await TakeAsync<T>(
+                run.RowsAsync(query, mayStopEarly: false, ct),
+                size,
+                make
+            )
             .ConfigureAwait(false);
-        string? onward = hasMore ? await WriteAsync(new(start.IsBackward, rows[^1].Place)).ConfigureAwait(false) : null;
+        string? onward = beforeMore is null
+            ? null
+            : await WriteAsync(new(start.IsBackward, beforeMore)).ConfigureAwait(false);
         string? back = start.Place is null
             ? null
-            : await WriteAsync(new(!start.IsBackward, rows.FirstOrDefault()?.Place)).ConfigureAwait(false);
+            : await WriteAsync(new(!start.IsBackward, first)).ConfigureAwait(false);
         if (start.IsBackward)
         {
-            rows.Reverse();
+            items.Reverse();
         }
 
-        Func<Row, object?> make = translation.Materializer(TrackerOf(model, run));
         return new()
         {
-            Items = rows.ConvertAll(row => (T)make(row)!),
+            Items = items,
             NextCursor = start.IsBackward ? back : onward,
             PreviousCursor = start.IsBackward ? onward : back,
             TotalCount =
                 !withTotal ? null
-                : start.Place is null && !hasMore ? rows.Count
+                : start.Place is null && beforeMore is null ? items.Count
                 : await run.CountAsync(all, ct).ConfigureAwait(false),
             Revision = run.Reads.Revision,
         };
@@ -140,23 +157,28 @@ internal static class QueryResults
             run.Reads.Reader.Note(await cipher.EncryptAsync(next, ct).ConfigureAwait(false));
     }
 
-    /// <summary>Takes the rows of one page, which also ends when they are large.</summary>
-    private static async Task<(List<Row> Rows, bool HasMore)> TakeAsync(IAsyncEnumerable<Row> rows, int size)
+    /// <summary>Makes the results of one page, which also ends when they are large.</summary>
+    /// <returns>The results, the place of the first, and the place of the last if more follow it.</returns>
+    private static async Task<(List<T> Items, RowPlace? First, RowPlace? BeforeMore)> TakeAsync<T>(
+        IAsyncEnumerable<Row> rows,
+        int size,
+        Func<Row, object?> make
+    )
     {
-        List<Row> taken = [];
-        long bytes = 0;
+        List<T> items = [];
+        (RowPlace? first, RowPlace? last, long bytes) = (null, null, 0);
         await foreach (Row row in rows.ConfigureAwait(false))
         {
-            if (taken.Count == size || bytes >= QueryReads.MaxBytes)
+            if (items.Count == size || bytes >= MaxPageBytes)
             {
-                return (taken, true);
+                return (items, first, last);
             }
 
-            taken.Add(row);
-            bytes += row.Bytes;
+            items.Add((T)make(row)!);
+            (first, last, bytes) = (first ?? row.Place, row.Place, bytes + row.Bytes);
         }
 
-        return (taken, false);
+        return (items, first, null);
     }
 
     /// <summary>Returns the reader that keeps track of the objects of a query. Those of an older revision are only copies.</summary>

@@ -2,12 +2,13 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Loom.Core.Diagnostics;
 using Loom.Core.Model;
+using Loom.Core.Runtime;
 
 namespace Loom.Core.Records;
 
 /// <summary>Runs a query once, at one revision: it chooses a plan, has it read, and returns rows, a count or a total.</summary>
 /// <remarks>
-/// <para>A query holds a bounded number of rows. If the caller wants more, it makes a further <em>pass</em> for the rows
+/// <para>A query holds a bounded number of rows. If the caller wants more, it makes a further <see cref="QueryPass"/> for the rows
 /// behind the last one, just as a cursor does. With an index for the sort, that goes on where the last pass has ended.</para>
 /// <para>If an index fails, the pass starts again with another plan. No row of a pass is returned before its end, so the
 /// caller notices nothing.</para>
@@ -23,6 +24,7 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
     private const int MaxCountedRanges = 16;
 
     private readonly PlanChoice choice = new(source);
+    private readonly MemoryShare share = new(QueryMemory.Current);
     private readonly Activity? activity = StoreTelemetry
         .Activities.StartActivity("loom.query")
         ?.SetTag("loom.map", source.Map.Indexes.Name);
@@ -55,44 +57,38 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
         [EnumeratorCancellation] CancellationToken ct
     )
     {
-        GroupTable? groups = query.Groups is { } records ? await GroupAsync(records, ct).ConfigureAwait(false) : null;
         for (
             long passRows = mayStopEarly ? FirstStreamedRows : long.MaxValue / PassGrowth;
             query.Take != 0;
             passRows = Math.Min(passRows, int.MaxValue) * PassGrowth
         )
         {
-            QueryScan scan = groups is not null
-                ? ScanGroups(query, groups)
-                : await PassAsync(query, passRows, ct).ConfigureAwait(false);
-            List<Row> rows = scan.Rows.ToSortedList();
-            int skipped = (int)Math.Min(query.Skip - scan.Skipped, rows.Count);
-            RowsUsed += groups is null ? scan.Skipped + rows.Count : 0;
-            for (int i = 0; i < rows.Count; i++)
+            (HeldRows found, StoreQuery rest, bool hasMore) = await FindRowsAsync(query, passRows, mayStopEarly, ct)
+                .ConfigureAwait(false);
+            using HeldRows rows = found;
+            RowPlace? last = rest.After;
+            long taken = 0;
+            for (; rows.Take() is { } row; taken++)
             {
                 ct.ThrowIfCancellationRequested();
-                if (rows[i].Failure != ArithmeticFailure.None)
+                ThrowIfFailed(row);
+                if (!row.HasContent)
                 {
-                    throw QueryErrors.Failed(rows[i].Failure, rows[i].Record);
+                    await Reads.FetchAsync(query, rows.BatchWith(row), ct).ConfigureAwait(false);
                 }
 
-                if (i >= skipped)
-                {
-                    yield return rows[i];
-                }
+                last = row.Place;
+                Reads.NoteReturned(row);
+                yield return row;
             }
 
-            if (scan.Rows.Bound is not { } last)
+            if (!hasMore && !rows.IsCut)
             {
                 break;
             }
 
-            query = query with
-            {
-                After = last,
-                Skip = query.Skip - scan.Skipped - skipped,
-                Take = query.Take - (rows.Count - skipped),
-            };
+            // The store does not say where the rows lie that it has skipped, so only a row behind them counts as progress.
+            query = last == query.After ? query : rest with { After = last, Take = query.Take - taken };
         }
     }
 
@@ -138,7 +134,7 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
         // Which rows count is known only here, after the steps are merged.
         RecordFeed feed = new(source.Map, query with { Grouping = total });
         ScanRequest request = new([], RowOrder.OfKeys) { Grouping = total, KnownTypes = query.KnownTypes };
-        QueryScan scan = new(request, feed.Evaluator, QueryReads.MaxBytes);
+        QueryScan scan = new(request, feed.Evaluator, maxBytes: 0);
         await foreach (Row row in RowsAsync(query, mayStopEarly: false, ct).ConfigureAwait(false))
         {
             if (row.Record is { } record)
@@ -147,7 +143,7 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
             }
             else
             {
-                AddGroup(scan, feed.Evaluator, row.Place.Id, row.Columns);
+                AddGroup(scan, feed.Evaluator, row.Place.Id, row.Columns!);
             }
         }
 
@@ -171,6 +167,7 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
     {
         activity?.SetTag("loom.map_index", Last?.Plan.Index?.Name).SetTag("loom.records_read", Reads.RecordsRead);
         activity?.Dispose();
+        share.Dispose();
         ReportIfSlow();
     }
 
@@ -213,8 +210,44 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
 
         if (scan.Offer(id))
         {
-            scan.Keep(id, record: null);
+            scan.Keep(id, columns, record: null, stored: default);
         }
+    }
+
+    private static void ThrowIfFailed(Row row)
+    {
+        if (row.Failure != ArithmeticFailure.None)
+        {
+            throw QueryErrors.Failed(row.Failure, row.Record);
+        }
+    }
+
+    /// <summary>Makes one pass, and drops the rows that the query skips.</summary>
+    /// <returns>The other rows, the query that starts with them, and whether more may follow them.</returns>
+    private async ValueTask<(HeldRows Rows, StoreQuery Query, bool HasMore)> FindRowsAsync(
+        StoreQuery query,
+        long passRows,
+        bool isOpenList,
+        CancellationToken ct
+    )
+    {
+        QueryScan scan = query.Groups is { } records
+            ? ScanGroups(query, await GroupAsync(records, ct).ConfigureAwait(false))
+            : await PassAsync(query, passRows, ct).ConfigureAwait(false);
+        List<Row> rows = scan.Rows.TakeSorted();
+        int skipped = (int)Math.Min(query.Skip - scan.Skipped, rows.Count);
+        RowsUsed += query.Groups is null ? scan.Skipped + rows.Count : 0;
+        for (int i = 0; i < skipped; i++)
+        {
+            ThrowIfFailed(rows[i]);
+        }
+
+        StoreQuery rest = query with
+        {
+            After = skipped > 0 ? rows[skipped - 1].Place : query.After,
+            Skip = query.Skip - scan.Skipped - skipped,
+        };
+        return (new(rows, skipped, share, isOpenList), rest, scan.Rows.Bound is not null);
     }
 
     /// <summary>Reports the reads since the last call, if they were far more than the rows that were used.</summary>
@@ -241,7 +274,7 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
     private ValueTask<QueryScan> PassAsync(StoreQuery query, long rows, CancellationToken ct) =>
         WithPlanAsync(
             query,
-            (all, plan) => Reads.ScanAsync(plan.SortedKeys > 0 ? all.Limited(rows) : all, plan, ct),
+            (all, plan) => Reads.ScanAsync(plan.SortedKeys > 0 ? all.Limited(rows) : all, plan, share, ct),
             ct
         );
 
@@ -253,7 +286,7 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
     private async ValueTask<QueryScan> ScanForGroupsAsync(StoreQuery query, QueryPlan plan, CancellationToken ct)
     {
         long before = Reads.RecordsMatched;
-        QueryScan scan = await Reads.ScanAsync(query, plan, ct).ConfigureAwait(false);
+        QueryScan scan = await Reads.ScanAsync(query, plan, share, ct).ConfigureAwait(false);
         RowsUsed += Reads.RecordsMatched - before;
         return scan;
     }

@@ -47,6 +47,12 @@ internal sealed record StoreQuery(Term? Filter, RowOrder Order)
     /// <summary>Whether any matching rows will do, because the caller asks only whether there are some.</summary>
     public bool IsUnordered { get; init; }
 
+    /// <inheritdoc cref="ScanRequest.Columns"/>
+    public Term[]? Columns { get; init; }
+
+    /// <summary>Whether the plan may have no more ranges than one step takes.</summary>
+    public bool TakesFewRanges { get; init; }
+
     /// <summary>How the records are grouped. Such a query has no rows itself, but is the <see cref="Groups"/> of another.</summary>
     public Grouping? Grouping { get; init; }
 

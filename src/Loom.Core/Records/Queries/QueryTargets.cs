@@ -136,7 +136,12 @@ internal sealed class QueryTargets
     private async Task<List<ReadOnlyMemory<byte>>?> TryListAsync(byte[]? position, CancellationToken ct)
     {
         using QueryRun run = new(source);
-        StoreQuery rest = query with { After = position is null ? null : new([], position), Take = MaxListed + 1 };
+        StoreQuery rest = query with
+        {
+            After = position is null ? null : new([], position),
+            Take = MaxListed + 1,
+            Columns = [],
+        };
         List<ReadOnlyMemory<byte>> keys = await run.RowsAsync(rest, mayStopEarly: false, ct)
             .Select(row => new ReadOnlyMemory<byte>(Keys.Record(row.Place.Id)))
             .ToListAsync(ct)

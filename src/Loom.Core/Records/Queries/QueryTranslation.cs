@@ -1,5 +1,6 @@
 using System.Linq.Expressions;
 using Loom.Core.Model;
+using Loom.Core.Transactions;
 
 namespace Loom.Core.Records;
 
@@ -13,6 +14,7 @@ internal sealed class QueryTranslation
     private readonly TermTranslator translator;
     private readonly List<GroupAggregate> aggregates = [];
     private readonly Expression? element;
+    private readonly SelectedMembers? selected;
 
     /// <param name="model">The query.</param>
     /// <param name="returnsRows">Whether <see cref="Materializer"/> will be needed.</param>
@@ -28,7 +30,12 @@ internal sealed class QueryTranslation
             element = returnsRows ? OverColumns(model.Element) : null;
             Value = value is null ? null : translator.Translate(OverColumns(value));
             StoreQuery rows = model.Groups is { } groups ? OfGroups(groups) : OfRecords(model);
-            Query = rows with { Skip = model.Skip, Take = model.Take };
+            bool isOutsideTransaction = (model.Source.Reader.Transaction ?? TransactionReads.Current) is null;
+            selected =
+                element is null || model.Groups is not null
+                    ? null
+                    : SelectedMembers.Of(model.Map, element, isOutsideTransaction);
+            Query = rows with { Skip = model.Skip, Take = model.Take, Columns = selected?.Columns };
             RequireBounded(Query);
         }
         catch (Exception reason) when (reason is NotSupportedException or InsufficientExecutionStackException)
@@ -65,21 +72,20 @@ internal sealed class QueryTranslation
             return row =>
                 ofColumns([
                     .. columns.Select(
-                        (column, i) => isUsed[i] ? ClrValues.ToObject(row.Columns[i], column.Type) : null
+                        (column, i) => isUsed[i] ? ClrValues.ToObject(row.Columns![i], column.Type) : null
                     ),
                 ]);
         }
 
-        Expression selected = new NullPropagation(record.Key, record.Value).Visit(element)!;
-        Func<object?[], object?> ofRecord = Lambdas.Interpret(selected, [record.Key, record.Value, record.Revision]);
-        bool usesKey = Uses(record.Key);
-        bool usesValue = Uses(record.Value);
-        return row =>
-            ofRecord([
-                usesKey ? map.KeyOf(row.Record!) : null,
-                usesValue ? map.ValueOf(row.Record!, reader) : null,
-                row.Record!.ModRevision,
-            ]);
+        if (selected is null)
+        {
+            return OfRecord(reader);
+        }
+
+        // A row has its whole record if its members alone cannot tell, which is rare.
+        Func<Row, object?> ofMembers = selected.Materializer();
+        Func<Row, object?>? ofRecord = null;
+        return row => row.Record is null ? ofMembers(row) : (ofRecord ??= OfRecord(reader))(row);
     }
 
     private static void RequireBounded(StoreQuery query)
@@ -101,6 +107,21 @@ internal sealed class QueryTranslation
 
     private static bool IsDeeper(Term term, int levels) =>
         levels == 0 || Array.Exists(term.Operands, one => IsDeeper(one, levels - 1));
+
+    private Func<Row, object?> OfRecord(Reader reader)
+    {
+        ITypedMap map = model.Map;
+        Expression body = new NullPropagation(record.Key, record.Value).Visit(element)!;
+        Func<object?[], object?> ofRecord = Lambdas.Interpret(body, [record.Key, record.Value, record.Revision]);
+        bool usesKey = Uses(record.Key);
+        bool usesValue = Uses(record.Value);
+        return row =>
+            ofRecord([
+                usesKey ? map.KeyOf(row.Place.Id) : null,
+                usesValue ? map.ValueOf(row.Record!, reader) : null,
+                row.Record!.ModRevision,
+            ]);
+    }
 
     private bool Uses(ParameterExpression parameter)
     {

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Loom.Core.Model;
 using Loom.Core.Transactions;
 
 namespace Loom.Core.Records;
@@ -17,13 +18,10 @@ internal sealed class RangeRecords(Reader reader, MapIndexes map, IndexLayout? i
     /// <summary>The maximum number of records that one request fetches for index entries.</summary>
     private const int RecordsInRequest = 100;
 
-    /// <summary>
-    /// Above this many conditions, a transaction protects all records of the map as one range, in place of each record
-    /// that it reads.
-    /// </summary>
-    private const int MaxConditionsBeforeCover = ReadSet.MaxConditions * 4 / 5;
-
     public Revision Revision => view.First.Revision;
+
+    /// <summary>About the memory of the page from which <see cref="ReadAsync"/> gives its records now.</summary>
+    public long PageBytes { get; private set; }
 
     /// <summary>Reads the first page of a range, or its count. That decides the revision of all later reads.</summary>
     /// <exception cref="LoomException">IndexNotBuilt, if the index may lack a record.</exception>
@@ -68,6 +66,8 @@ internal sealed class RangeRecords(Reader reader, MapIndexes map, IndexLayout? i
         RangeResult page = view.First;
         for (RangeQuery? query = first; query is not null; )
         {
+            PageBytes =
+                Row.OverheadBytes + page.KeyValues.Sum(static one => Row.OverheadBytes + (long)one.Value.Length);
             foreach (KeyValue[] pairs in (view.Overlay?.Correct(query, page) ?? page.KeyValues).Chunk(together))
             {
                 ct.ThrowIfCancellationRequested();
@@ -96,7 +96,7 @@ internal sealed class RangeRecords(Reader reader, MapIndexes map, IndexLayout? i
             return index is null ? pairs : Array.ConvertAll(pairs, entry => entry with { Key = RecordKeyOf(entry) });
         }
 
-        if (reader.Transaction is { Set.Count: > MaxConditionsBeforeCover } run)
+        if (reader.Transaction is { Set.Count: > ReadSet.MaxConditionsBeforeCover } run)
         {
             await run.CoverAsync(reader.Store, map.Keys.Records).ConfigureAwait(false);
         }

@@ -60,8 +60,28 @@ internal sealed class RecordFeed
 
         if (scan.Offer(id.Span))
         {
-            scan.Keep(id.Span, record);
+            bool needsRecord = scan.Failure != ArithmeticFailure.None || (matches is null && query.Columns is not []);
+            Scalar[]? columns = needsRecord || scan.KeepsOnlyPlaces ? null : RowColumns.Of(query.Columns, Evaluator);
+            scan.Keep(
+                id.Span,
+                columns,
+                columns is null ? record : null,
+                new(record.Key.Length + record.Value.Length, record.ModRevision.Number)
+            );
         }
+    }
+
+    /// <summary>Gives its content to a row that had only its place.</summary>
+    public void Fill(Row row, KeyValue record)
+    {
+        (int version, ReadOnlyMemory<byte> json) = RecordVersion.Split(record.Value);
+        if (query.Columns is not null && version == map.Indexes.Version)
+        {
+            Evaluator.Load(row.Place.Id, json);
+            row.Columns = RowColumns.Of(query.Columns, Evaluator);
+        }
+
+        row.Record = row.Columns is null ? record : null;
     }
 
     /// <summary>

@@ -1,0 +1,142 @@
+using Loom.Core.Model;
+using Loom.Core.Runtime;
+
+namespace Loom.Core.Records;
+
+/// <summary>Collects the groups of a query, or its next rows, within a share of the memory of all queries.</summary>
+/// <remarks>
+/// Rows that arrive in their order end the pass as soon as they fill a batch. Any others must all be seen first, so if they are
+/// many, the pass keeps only their places. If even those do not fit, it keeps the first of them.
+/// </remarks>
+internal sealed class QueryPass
+{
+    private const long MaxGroupBytes = 64 << 20;
+
+    private readonly string mapName;
+    private readonly MemoryShare share;
+    private readonly bool arrivesInOrder;
+
+    /// <param name="map">The map.</param>
+    /// <param name="query">The query.</param>
+    /// <param name="plan">What is read.</param>
+    /// <param name="share">Takes the memory.</param>
+    /// <param name="except">The <see cref="ScanRequest.Except"/>.</param>
+    public QueryPass(IQueriedMap map, StoreQuery query, QueryPlan plan, MemoryShare share, byte[][]? except)
+    {
+        // A transaction needs the place of each record that takes part in its result, even of one that it skips or adds up.
+        if (except is not null && query.Grouping is not null)
+        {
+            query = query with { Columns = [], Take = TransactionScan.MaxRowsOf(plan) + 1 };
+        }
+
+        this.share = share;
+        mapName = map.Indexes.Name;
+        Plan = plan;
+        Request = new(plan.Ranges, query.Order)
+        {
+            Filter = query.Filter,
+            Grouping = query.Grouping,
+            KnownTypes = query.Grouping is null ? null : query.KnownTypes,
+            Columns = query.Columns,
+            Except = except,
+            Version = map.Indexes.Version,
+
+            // A skipped row whose filter fails must still reach the caller.
+            Skip = FailingTerms.MayFail(query.Filter) || except is not null ? 0 : query.Skip,
+            Limit = query.Skip + (query.Take ?? long.MaxValue / 2),
+            After = query.After,
+            SortedKeys = plan.SortedKeys,
+            HasRepeats = plan.HasRepeats,
+        };
+        arrivesInOrder = plan.Ranges.Length == 1 && plan.SortedKeys > query.Order.Keys.Length;
+        Feed = new(map, query);
+        Scan = new(Request, Feed.Evaluator, Memory.MaxBytesOfOne);
+
+        // A row that is skipped needs no content. A record has about a KiB.
+        if (query.Skip > BatchBytesOf(Memory) >> 10)
+        {
+            KeepOnlyPlaces();
+        }
+    }
+
+    public QueryPlan Plan { get; }
+
+    /// <summary>The request for all of the pass.</summary>
+    public ScanRequest Request { get; }
+
+    public RecordFeed Feed { get; }
+
+    public QueryScan Scan { get; }
+
+    /// <summary>It is urgent for a read that must complete synchronously, and so cannot wait for memory.</summary>
+    public MemoryClaim Claim { get; init; }
+
+    /// <summary>The memory for which the query must wait before it starts this pass again, or 0 if it has had enough.</summary>
+    public long LackedBytes { get; private set; }
+
+    private QueryMemory Memory => share.Memory;
+
+    /// <summary>Up to this size, rows keep their contents. That spares a list of a few thousand records a second read.</summary>
+    private long ContentBytes => 16 * BatchBytesOf(Memory);
+
+    /// <summary>Returns the size of the records that a query takes from the store at a time, a few hundred usual ones.</summary>
+    public static long BatchBytesOf(QueryMemory memory) => Math.Min(256 << 10, memory.MaxBytesOfOne / 64);
+
+    /// <summary>Lets the rows keep only their places, unless those are all that the query needs.</summary>
+    public void KeepOnlyPlaces()
+    {
+        if (Request.Columns is not [])
+        {
+            Scan.KeepOnlyPlaces();
+        }
+    }
+
+    /// <summary>Takes the memory for what the scan has got, and returns whether the pass goes on.</summary>
+    /// <param name="isLast">Whether all was read.</param>
+    /// <param name="pageBytes">The memory of the records that the caller has read to evaluate them itself.</param>
+    /// <exception cref="LoomException">RequestTooExpensive: there are too many groups.</exception>
+    public bool GoesOn(bool isLast, long pageBytes = 0)
+    {
+        TopRows rows = Scan.Rows;
+        if (Scan.Groups?.Bytes > MaxGroupBytes)
+        {
+            throw QueryErrors.TooManyGroups(mapName, MaxGroupBytes);
+        }
+
+        // Small columns are worth their memory, because the record need not be read again.
+        bool isHeavy =
+            rows.ContentBytes > ContentBytes
+            && (2 * rows.ContentBytes > rows.Bytes || 2 * rows.Bytes > Memory.MaxBytesOfOne);
+        if (isHeavy && !isLast && !arrivesInOrder && !Scan.KeepsOnlyPlaces)
+        {
+            KeepOnlyPlaces();
+        }
+
+        long bytes = Math.Min(Scan.Bytes + pageBytes, Memory.MaxBytesOfOne);
+        if (!share.TryCover(bytes, Claim))
+        {
+            if (Claim == MemoryClaim.Urgent)
+            {
+                throw Memory.UsedUp("a write of a transaction cannot wait for it");
+            }
+
+            LackedBytes = Math.Min(Math.Max(2 * bytes, isLast ? 0 : ExpectedBytes()), Memory.MaxBytesOfOne);
+            return false;
+        }
+
+        // Each page that the caller reads in a transaction adds conditions to it, so its passes are longer.
+        if (arrivesInOrder && !isLast && rows.Bytes > (pageBytes == 0 ? BatchBytesOf(Memory) : 2 * ContentBytes))
+        {
+            rows.Close();
+            return false;
+        }
+
+        return !isLast;
+    }
+
+    /// <summary>Estimates the memory of the whole pass, so that it must wait only once.</summary>
+    private long ExpectedBytes() =>
+        Scan.Groups is not null ? MaxGroupBytes
+        : arrivesInOrder || Scan.Rows.Count == 0 ? 0
+        : (long)Math.Min(1.25 * Request.Limit * Scan.Rows.Bytes / Scan.Rows.Count, Memory.MaxBytesOfOne);
+}

@@ -1,0 +1,145 @@
+using System.Runtime.CompilerServices;
+using Loom.Core.Runtime;
+using Loom.Store.Rules;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Core.Tests.Queries;
+
+/// <summary>Goal: any number of queries stays within the memory that they share, and each of them finishes (rule X9).</summary>
+[OnEachStore]
+internal sealed class QueryMemoryTests
+{
+    private const int Records = 300;
+    private const int Callers = 30;
+
+    [Test]
+    public async Task More_open_lists_than_fit_give_each_other_their_memory([Values] bool isSorted)
+    {
+        QueryMemory memory = QueryMemory.InTests.Value = new(1 << 20) { IdleTime = TimeSpan.Zero };
+        LoomMap<int, Item> map = await FillAsync();
+        LoomQuery<Item> query = isSorted ? map.OrderBy(one => one.Rank) : map;
+        List<IAsyncEnumerator<Item>> lists = [.. Enumerable.Range(0, Callers).Select(_ => query.GetAsyncEnumerator())];
+
+        for (int row = 0; row < Records; row++)
+        {
+            foreach (IAsyncEnumerator<Item> list in lists)
+            {
+                Assert.That(
+                    await list.MoveNextAsync() ? (isSorted ? list.Current.Rank : list.Current.Count) : -1,
+                    Is.EqualTo(row)
+                );
+            }
+
+            if (row == 0)
+            {
+                Assert.That(memory.UsedBytes, Is.InRange(memory.MaxBytes / 2, memory.MaxBytes));
+                await map.DeleteAsync(Records - 1);
+            }
+        }
+
+        foreach (IAsyncEnumerator<Item> list in lists)
+        {
+            Assert.That(await list.MoveNextAsync(), Is.False);
+        }
+
+        Assert.That(memory.UsedBytes, Is.Zero);
+    }
+
+    [Test]
+    public async Task Large_queries_wait_for_their_memory_while_small_ones_and_writes_go_on()
+    {
+        QueryMemory memory = QueryMemory.InTests.Value = new(400 << 10);
+        LoomMap<int, Item> map = await FillAsync();
+        MemoryShare rival = new(memory);
+        Assert.That(rival.TryCover(memory.MaxBytesInTurn, MemoryClaim.InTurn), Is.True);
+
+        Task<List<Item>>[] pages =
+        [
+            .. Enumerable
+                .Range(0, Callers)
+                .Select(i => map.OrderBy(one => one.Rank).Skip(250 + i).Take(1).ToListAsync()),
+        ];
+        Task<int> groups = map.GroupBy(one => one.Rank).Select(group => group.Key).CountAsync();
+        await Wait.UntilAsync(() => memory.WaiterCount == Callers + 1);
+        await map.PutAsync(Records, new() { Rank = -1 });
+        Assert.That(await map.Take(5).ToListAsync(), Has.Count.EqualTo(5));
+        rival.Dispose();
+
+        Assert.That(
+            (await Task.WhenAll(pages)).Select(page => page.Single().Rank),
+            Is.EqualTo(Enumerable.Range(250, Callers))
+        );
+        Assert.That((await groups, memory.UsedBytes), Is.EqualTo((Records, 0L)));
+    }
+
+    [Test]
+    public async Task A_wait_ends_when_no_memory_comes_back_and_the_advice_helps()
+    {
+        QueryMemory memory = QueryMemory.InTests.Value = new(400 << 10) { MaxStall = TimeSpan.Zero };
+        LoomMap<int, Item> map = await FillAsync();
+        using MemoryShare rival = new(memory);
+        rival.TryCover(memory.MaxBytesInTurn, MemoryClaim.InTurn);
+
+        await Assert.ThatAsync(
+            () => map.OrderBy(one => one.Rank).ToListAsync(),
+            ErrorCode.IsThrown(LoomErrorCode.Overloaded).And.Message.Contains("Where or Take")
+        );
+        Assert.That(await map.OrderBy(one => one.Rank).Take(5).ToListAsync(), Has.Count.EqualTo(5));
+    }
+
+    [Test]
+    [Needs(Need.OwnStore)]
+    public async Task A_full_queue_refuses_at_once_and_a_cancelled_waiter_leaves_it()
+    {
+        QueryMemory memory = new(1 << 20);
+        using MemoryShare rival = new(memory);
+        rival.TryCover(memory.MaxBytes, MemoryClaim.Urgent);
+        using CancellationTokenSource cancel = new();
+        Task[] waiting =
+        [
+            .. Enumerable
+                .Range(0, QueryMemory.MaxWaiters)
+                .Select(_ => new MemoryShare(memory).WaitAsync(1000, cancel.Token)),
+        ];
+
+        await Assert.ThatAsync(
+            () => new MemoryShare(memory).WaitAsync(1000, default),
+            ErrorCode.IsThrown(LoomErrorCode.Overloaded)
+        );
+        await cancel.CancelAsync();
+
+        await Assert.ThatAsync(() => Task.WhenAll(waiting), Throws.InstanceOf<OperationCanceledException>());
+        Assert.That((memory.WaiterCount, memory.UsedBytes), Is.EqualTo((0, memory.MaxBytes)));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task An_abandoned_list_gives_its_memory_back()
+    {
+        QueryMemory memory = QueryMemory.InTests.Value = new(1 << 20);
+        await AbandonAsync(await FillAsync(), memory);
+
+        await Wait.UntilAsync(() =>
+        {
+            GC.Collect();
+            return memory.UsedBytes == 0;
+        });
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        static async Task AbandonAsync(LoomMap<int, Item> map, QueryMemory memory)
+        {
+            await map.OrderBy(one => one.Rank).GetAsyncEnumerator().MoveNextAsync();
+            Assert.That(memory.UsedBytes, Is.Positive);
+        }
+    }
+
+    private static async Task<LoomMap<int, Item>> FillAsync()
+    {
+        ScanStep.RecordsInStep.Value = 100;
+        LoomMap<int, Item> map = SuiteStore.Open().Map<int, Item>("items");
+        await map.FillAsync(Enumerable.Range(0, Records).Select(i => new Item { Count = i, Rank = i * 77 % Records }));
+        return map;
+    }
+}
