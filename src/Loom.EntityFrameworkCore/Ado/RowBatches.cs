@@ -16,6 +16,9 @@ internal sealed class RowBatches(
 {
     private const long MaxBatchBytes = 2 << 20;
 
+    /// <summary>The size of a batch while other queries need the memory. An open reader keeps its batch for any time.</summary>
+    private const long SmallBatchBytes = 128 << 10;
+
     private readonly QueryMeter meter = new(limits);
     private IEnumerator<object?[]>? rows;
     private long batchBytes;
@@ -48,7 +51,7 @@ internal sealed class RowBatches(
         // Only the first batch can start again, so only that may try the caller's thread.
         bool isFirst = rows is null;
         List<object?[]> batch = isFirst
-            ? await MeteredWork.RunAsync(meter, () => First(plan), plan.WasLong).ConfigureAwait(false)
+            ? await MeteredWork.RunInTurnAsync(meter, () => First(plan), plan.WasLong).ConfigureAwait(false)
             : await MeteredWork.RunLongAsync(meter, Fill).ConfigureAwait(false);
         hasFailed = false;
         if (isFirst)
@@ -103,7 +106,8 @@ internal sealed class RowBatches(
     private List<object?[]> Fill()
     {
         List<object?[]> batch = [];
-        for (batchBytes = 0; batchBytes < Math.Min(MaxBatchBytes, limits.MaxBytes / 4); )
+        long maxBytes = Math.Min(meter.HasPlenty ? MaxBatchBytes : SmallBatchBytes, limits.MaxBytes / 4);
+        for (batchBytes = 0; batchBytes < maxBytes; )
         {
             if (!rows!.MoveNext())
             {

@@ -1,3 +1,4 @@
+using Loom.Core.Runtime;
 using Loom.EntityFrameworkCore.Model;
 
 namespace Loom.EntityFrameworkCore.Execution;
@@ -6,7 +7,7 @@ namespace Loom.EntityFrameworkCore.Execution;
 internal static class Texts
 {
     /// <summary>The max length of a text that a query computes. No meter counts it until an operator keeps it.</summary>
-    private static readonly long MaxChars = Math.Min(16 << 20, QueryMeter.MaxBytesOfAll / 32);
+    private static readonly long MaxChars = Math.Min(16 << 20, QueryMemory.OfProcess.MaxBytes / 32);
 
     public static void RequireLength(long chars)
     {

@@ -8,7 +8,7 @@ internal static class MeteredWork
 {
     /// <summary>Runs work on the caller's thread. If it needs the disk or takes long, it starts again on another.</summary>
     /// <param name="meter">The meter that the work calls.</param>
-    /// <param name="work">The work. It may run three times, so it must have no effects.</param>
+    /// <param name="work">The work. It may run several times, so it must have no effects.</param>
     /// <param name="isLong">Whether the same work has taken long before.</param>
     public static async ValueTask<T> RunAsync<T>(QueryMeter meter, Func<T> work, bool isLong = false)
     {
@@ -25,6 +25,37 @@ internal static class MeteredWork
         }
 
         return await RunLongAsync(meter, work).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Runs work as <see cref="RunAsync"/> does, and starts it again after a wait if the memory of all queries is used up. A
+    /// write must not wait so, because other writes wait for it.
+    /// </summary>
+    public static async ValueTask<T> RunInTurnAsync<T>(QueryMeter meter, Func<T> work, bool isLong)
+    {
+        meter.BeginRepeatable();
+        try
+        {
+            while (true)
+            {
+                long lacked;
+                try
+                {
+                    return await RunAsync(meter, work, isLong).ConfigureAwait(false);
+                }
+                catch (MemoryWaitException shortage)
+                {
+                    lacked = shortage.Bytes;
+                }
+
+                isLong |= meter.WasLong;
+                await meter.WaitForMemoryAsync(lacked).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            meter.EndRepeatable();
+        }
     }
 
     /// <summary>Runs work once, on a thread for long reads.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Loom.Core.Runtime;
 using Loom.Store.Reads;
 
 namespace Loom.EntityFrameworkCore.Model;
@@ -10,17 +11,19 @@ namespace Loom.EntityFrameworkCore.Model;
 /// <remarks>One thread at a time may use it.</remarks>
 internal sealed class QueryMeter(CommandLimits limits) : IDisposable
 {
-    /// <summary>Memory is taken from the pool of the process in steps, so that small statements never touch it.</summary>
+    /// <summary>Memory returns to the budget of the process in steps, so that most rows take no lock.</summary>
     private const long StepBytes = 64 << 10;
 
     private const int TicksPerCheck = 128;
 
     private const int RowsPerSlice = 50_000;
     private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(25);
-    private static long bytesOfAll;
 
-    private Reservation? reservation;
+    private readonly MemoryShare share = new(QueryMemory.Current);
     private long held;
+
+    // The memory for which the statement has waited, or null if it cannot start again.
+    private long? reserved;
     private int ticks;
     private long startedAt = Stopwatch.GetTimestamp();
     private long sliceStartedAt;
@@ -33,10 +36,10 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
         Long,
     }
 
-    /// <summary>The memory that all statements of this process may hold together.</summary>
-    public static long MaxBytesOfAll { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4;
+    public static long DefaultMaxBytes { get; } = Math.Min(1L << 30, QueryMemory.OfProcess.MaxBytes / 2);
 
-    public static long DefaultMaxBytes { get; } = Math.Min(1L << 30, MaxBytesOfAll / 2);
+    /// <summary>Whether the queries of this process leave most of their memory free, so that some may go to saving time.</summary>
+    public bool HasPlenty => share.Memory.UsedBytes <= share.Memory.MaxBytes / 4;
 
     /// <summary>The memory that it may hold.</summary>
     public long MaxBytes => limits.MaxBytes;
@@ -101,22 +104,57 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
             );
         }
 
-        if (held > StepBytes + (reservation?.Bytes ?? 0))
+        // A statement that has had its turn for all that it can expect does not start again.
+        bool mayWait = reserved < Math.Min(limits.MaxBytes, share.Memory.MaxBytesOfOne);
+        if (!share.TryCover(held, mayWait ? MemoryClaim.InTurn : MemoryClaim.Urgent))
         {
-            (reservation ??= new()).Resize(held);
+            throw mayWait ? new MemoryWaitException(held) : MemoryUsedUp(cause: null);
         }
     }
 
     /// <summary>Holds memory that only saves time, if that leaves most of it to the work which needs it.</summary>
     public bool TryHoldSpare(long bytes)
     {
-        bool fits = held + bytes <= limits.MaxBytes / 4 && Volatile.Read(ref bytesOfAll) + bytes <= MaxBytesOfAll / 4;
-        if (fits)
-        {
-            Hold(bytes);
-        }
-
+        bool fits =
+            held + bytes <= limits.MaxBytes / 4
+            && (held + bytes <= share.Bytes || share.Memory.UsedBytes + bytes <= share.Memory.MaxBytes / 4)
+            && share.TryCover(held + bytes, MemoryClaim.Spare);
+        held += fits ? bytes : 0;
         return fits;
+    }
+
+    /// <summary>Notes that the work from now on can start again, so that it waits for memory instead of failing.</summary>
+    public void BeginRepeatable() => reserved = 0;
+
+    public void EndRepeatable()
+    {
+        reserved = null;
+        Release(0);
+    }
+
+    /// <summary>Releases all memory, and waits for enough to run the work again that has lacked some.</summary>
+    /// <param name="lacked">The memory that the work had reached.</param>
+    public async Task WaitForMemoryAsync(long lacked)
+    {
+        // Nothing tells how far a large statement will grow, so it waits only once.
+        long bytes = lacked <= 4 * StepBytes ? 4 * lacked : Math.Max(lacked, share.Memory.MaxBytesOfOne);
+        held = 0;
+        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        end.CancelAfter(
+            TimeSpan.FromTicks(
+                Math.Clamp((limits.Timeout - Stopwatch.GetElapsedTime(startedAt)).Ticks, 0, TimeSpan.TicksPerDay)
+            )
+        );
+        try
+        {
+            await share.WaitAsync(Math.Min(bytes, limits.MaxBytes), end.Token).ConfigureAwait(false);
+            reserved = share.Bytes;
+        }
+        catch (Exception refusal) when (refusal is LoomException or OperationCanceledException)
+        {
+            Token.ThrowIfCancellationRequested();
+            throw MemoryUsedUp(refusal);
+        }
     }
 
     /// <summary>Holds more memory or less, for a holder that continues after a refusal. That changes nothing.</summary>
@@ -142,18 +180,25 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
     public void Release(long bytes)
     {
         held -= bytes;
-        if (reservation is not null && reservation.Bytes > held + StepBytes)
+        if (share.Bytes > held + (held / 4) + StepBytes)
         {
-            reservation.Resize(Math.Max(0, held));
+            share.ShrinkTo(Math.Max(held, reserved ?? 0));
         }
     }
 
-    /// <summary>Releases all memory. The meter can then serve another attempt of the statement.</summary>
+    /// <summary>Releases all memory. The meter can then serve another attempt of the statement, which keeps what it has waited for.</summary>
     public void Dispose()
     {
         held = 0;
-        reservation?.Resize(0);
+        share.ShrinkTo(reserved ?? 0);
     }
+
+    private static LoomDbException MemoryUsedUp(Exception? cause) =>
+        new(
+            LoomSqlStates.OutOfMemory,
+            "The queries and transactions of this process hold a quarter of its memory. Nothing was applied. Try again after a moment, or narrow the large queries with Where or Take.",
+            cause
+        );
 
     private void Begin(Pace next)
     {
@@ -189,33 +234,17 @@ internal sealed class QueryMeter(CommandLimits limits) : IDisposable
         LongReads.Yield();
         sliceStartedAt = Stopwatch.GetTimestamp();
     }
-
-    /// <summary>A share of the memory of all statements. It returns by itself if the application abandons a reader.</summary>
-    private sealed class Reservation
-    {
-        ~Reservation() => Interlocked.Add(ref bytesOfAll, -Bytes);
-
-        public long Bytes { get; private set; }
-
-        public void Resize(long bytes)
-        {
-            long more = bytes - Bytes;
-            if (Interlocked.Add(ref bytesOfAll, more) > MaxBytesOfAll && more > 0)
-            {
-                Interlocked.Add(ref bytesOfAll, -more);
-                throw new LoomDbException(
-                    LoomSqlStates.OutOfMemory,
-                    "The statements and transactions of this process hold a quarter of its memory. Nothing was applied. Try again after a moment, or narrow the large queries with Where or Take."
-                );
-            }
-
-            Bytes = bytes;
-        }
-    }
 }
 
 /// <summary>Ends work that has become too long for the caller's thread, so that it starts again on another.</summary>
 internal sealed class LongWorkException : Exception;
+
+/// <summary>Ends work for which the memory of all queries is used up, so that it waits and starts again.</summary>
+/// <param name="bytes">The memory that the work has reached.</param>
+internal sealed class MemoryWaitException(long bytes) : Exception
+{
+    public long Bytes => bytes;
+}
 
 /// <summary>The memory that one operator holds until it has given its last row.</summary>
 internal sealed class Holding(QueryMeter meter) : IDisposable
@@ -226,6 +255,14 @@ internal sealed class Holding(QueryMeter meter) : IDisposable
     {
         bytes += more;
         meter.Hold(more);
+    }
+
+    /// <inheritdoc cref="QueryMeter.TryHoldSpare"/>
+    public bool TryAddSpare(long more)
+    {
+        bool fits = meter.TryHoldSpare(more);
+        bytes += fits ? more : 0;
+        return fits;
     }
 
     public void Remove(long less)

@@ -3,6 +3,7 @@ using Loom.Core.Transactions;
 using Loom.EntityFrameworkCore.Model;
 using Loom.EntityFrameworkCore.Tables;
 using Loom.Store.Reads;
+using Loom.Store.Rules;
 
 namespace Loom.EntityFrameworkCore.Storage;
 
@@ -20,6 +21,9 @@ internal sealed class Snapshot(
 )
 {
     private const int MaxPageRows = 512;
+
+    /// <summary>The number of rows that a scan reads in the order of the keys, before it tries that of the disk.</summary>
+    private const int UsualOrderedRows = 4096;
 
     /// <summary>The max number of rows that are sorted into the order of the disk together.</summary>
     private const int MaxSweepRows = 1 << 20;
@@ -97,18 +101,20 @@ internal sealed class Snapshot(
         try
         {
             // A small table keeps the order of its keys, and a reader that stops early pays for no sweep.
-            int orderedRows = order.IsAny && index.IsKey && log is null ? RowsBeforeSweep.Value ?? 4096 : int.MaxValue;
+            int orderedRows =
+                order.IsAny && index.IsKey && log is null ? RowsBeforeSweep.Value ?? UsualOrderedRows : int.MaxValue;
             for (
                 int page = Math.Min(order.FirstRows, MaxPageRows);
                 !range.IsEmpty;
                 page = Math.Min(4 * page, MaxPageRows)
             )
             {
-                bool sweeps = orderedRows == 0;
-                int limit = sweeps ? SweepRows(index, range) : Math.Min(page, orderedRows);
+                using Holding? memory = orderedRows == 0 ? new(meter) : null;
+                int sweptRows = memory is null ? 0 : SweepRows(index, range, memory);
+                bool sweeps = sweptRows > 0;
+                orderedRows = memory is null || sweeps ? orderedRows : UsualOrderedRows;
+                int limit = sweeps ? sweptRows : Math.Min(page, orderedRows);
                 orderedRows -= sweeps || orderedRows == int.MaxValue ? 0 : limit;
-                using Holding? memory = sweeps ? new(meter) : null;
-                memory?.Add((long)RecordCursor.BytesPerRecord * limit);
                 using RecordCursor? cursor = Open(index, range, order.IsDescending, limit, sweeps);
                 if (cursor is null)
                 {
@@ -162,11 +168,13 @@ internal sealed class Snapshot(
         }
     }
 
-    private int SweepRows(TableIndex key, PositionRange range)
+    /// <summary>Takes the memory to read the next rows in the order of the disk, and returns their number. It is 0 if none is spare.</summary>
+    private int SweepRows(TableIndex key, PositionRange range, Holding memory)
     {
         long rows = Count(key, range);
         meter.Expect(rows);
-        return (int)Math.Min(rows + 1, Math.Min(MaxSweepRows, meter.MaxBytes / (16 * RecordCursor.BytesPerRecord)));
+        rows = Math.Min(rows + 1, Math.Min(MaxSweepRows, meter.MaxBytes / (16 * ScanEntries.BytesInDiskOrder)));
+        return memory.TryAddSpare(ScanEntries.BytesInDiskOrder * rows) ? (int)rows : 0;
     }
 
     /// <summary>Finds the next rows. It returns null if the store cannot serve the read.</summary>

@@ -1,5 +1,7 @@
 using System.Data;
+using Loom.Core.Runtime;
 using Loom.EntityFrameworkCore.Tests.Support;
+using Loom.TestSupport;
 using Microsoft.EntityFrameworkCore;
 using NUnit.Framework;
 
@@ -176,6 +178,41 @@ public sealed class LimitTests : ShopTests
         }
 
         Assert.That((await db.Products.SingleAsync()).Name, Has.Length.EqualTo(10_049));
+    }
+
+    [Test]
+    public async Task Large_queries_wait_for_the_memory_of_all_queries_while_writes_go_on()
+    {
+        await SaveManyAsync(Enumerable.Range(0, 2000).Select(i => new Product { Stock = i * 77 % 2000 }));
+        QueryMemory memory = QueryMemory.InTests.Value = new(2 << 20);
+        MemoryShare rival = new(memory);
+        rival.TryCover(memory.MaxBytesInTurn, MemoryClaim.InTurn);
+
+        Task<Product>[] pages =
+        [
+            .. Enumerable
+                .Range(1900, 10)
+                .Select(skip => Open().Products.OrderBy(one => one.Stock).Skip(skip).FirstAsync()),
+        ];
+        await Wait.UntilAsync(() => memory.WaiterCount == pages.Length);
+        await SaveAsync(new Product { Stock = 5000 });
+        rival.Dispose();
+
+        Assert.That((await Task.WhenAll(pages)).Select(one => one.Stock), Is.EqualTo(Enumerable.Range(1900, 10)));
+        Assert.That(memory.UsedBytes, Is.Zero);
+    }
+
+    [Test]
+    public async Task A_query_whose_memory_never_comes_fails_and_the_advice_helps()
+    {
+        await SaveManyAsync(Enumerable.Range(0, 2000).Select(i => new Product { Stock = i }));
+        QueryMemory memory = QueryMemory.InTests.Value = new(2 << 20) { MaxStall = TimeSpan.Zero };
+        using MemoryShare rival = new(memory);
+        rival.TryCover(memory.MaxBytesInTurn, MemoryClaim.InTurn);
+        IQueryable<Product> sorted = Open().Products.OrderBy(one => one.Stock);
+
+        Assert.That(await StateOfAsync(() => sorted.ToListAsync()), Is.EqualTo(LoomSqlStates.OutOfMemory));
+        Assert.That(await sorted.Take(5).ToListAsync(), Has.Count.EqualTo(5));
     }
 
     private static Task<int> AddAsync(ShopDb db, int id) =>
