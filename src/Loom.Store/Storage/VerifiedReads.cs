@@ -223,9 +223,15 @@ internal sealed class VerifiedReads(
 
         if (ahead is not { Count: > 0 } && !memory.TryCopy(places[0], ref found))
         {
-            if (scanWindow?.At(places[0]).IsEmpty == false)
+            // A record that goes beyond the window moves it, and the new one must have the next neighbors too.
+            if (scanWindow?.At(places[0]).Length is > 0 and int left)
             {
-                return Read(key, places[0], scanWindow, LastRecordBytes);
+                return Read(
+                    key,
+                    places[0],
+                    scanWindow,
+                    LastRecordBytes + (left < LastRecordBytes ? SpanOfNeighbors(places) : 0)
+                );
             }
 
             if (SpanOfNeighbors(places) is > 0 and int bytes)
