@@ -12,7 +12,7 @@ internal sealed class TopRows(RowOrder order, long limit, long maxBytes)
     private bool isSorted = true;
 
     // From then on they are in this heap. The last row is on top, because it is the next to go.
-    private PriorityQueue<Row, RowPlace>? heap;
+    private PriorityQueue<Row, RankedRow>? heap;
 
     public int Count => heap?.Count ?? listed.Count;
 
@@ -69,15 +69,19 @@ internal sealed class TopRows(RowOrder order, long limit, long maxBytes)
     /// <summary>Returns the rows in their order. The list then belongs to the caller, and no row may be added.</summary>
     public List<Row> TakeSorted()
     {
-        List<Row> rows = heap is null ? listed : [.. Unsorted];
+        List<Row> rows = listed;
         if (!isSorted)
         {
-            rows.Sort((x, y) => order.Compare(x.Place, y.Place));
+            RankedRow[] ranked = [.. heap?.UnorderedItems.Select(static one => one.Priority) ?? listed.Select(Ranked)];
+            ranked.AsSpan().Sort((x, y) => RankedRow.Compare(x, y, order));
+            rows = [.. ranked.Select(static one => one.Row)];
         }
 
         (listed, heap) = ([], null);
         return rows;
     }
+
+    private RankedRow Ranked(Row row) => RankedRow.Of(row, order);
 
     private void Weigh(Row row, int sign)
     {
@@ -96,7 +100,7 @@ internal sealed class TopRows(RowOrder order, long limit, long maxBytes)
         }
         else
         {
-            heap.Enqueue(row, row.Place);
+            heap.Enqueue(row, Ranked(row));
         }
     }
 
@@ -105,8 +109,8 @@ internal sealed class TopRows(RowOrder order, long limit, long maxBytes)
         if (heap is null)
         {
             heap = new(
-                listed.Select(one => (one, one.Place)),
-                Comparer<RowPlace>.Create((x, y) => order.Compare(y, x))
+                listed.Select(one => (one, Ranked(one))),
+                Comparer<RankedRow>.Create((x, y) => RankedRow.Compare(y, x, order))
             );
             (listed, isSorted) = ([], false);
         }
