@@ -225,10 +225,10 @@ internal sealed class BatchTests
         await notes.ToPageAsync(1);
         requestsBefore = server.Calls;
 
-        LoomQuery<int> byRank = notes.OrderBy(note => note.Rank).Select((key, _) => key);
-        Page<int>[] pages = await Task.WhenAll(Start(3, _ => byRank.ToPageAsync(limit)));
+        LoomQuery<Note> byRank = notes.OrderBy(note => note.Rank).Select(note => note);
+        Page<Note>[] pages = await Task.WhenAll(Start(3, _ => byRank.ToPageAsync(limit)));
 
-        Assert.That(pages.Select(page => page.Items), Is.All.EqualTo((int[])[2, 1, 0]));
+        Assert.That(pages.Select(page => page.Items.Select(note => -note.Rank)), Is.All.EqualTo((int[])[2, 1, 0]));
         Assert.That(Requests, Is.EqualTo(requests));
     }
 

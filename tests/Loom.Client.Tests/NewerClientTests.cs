@@ -49,7 +49,7 @@ internal sealed class NewerClientTests : IDisposable
     [TestCase("operator", "[4,[[[0,9,KEY,'',0,'']],[PUT],[PUT]]]")]
     [TestCase("field of a condition", "[4,[[[0,0,KEY,'',0,'',1,1]],[PUT],[PUT]]]")]
     [TestCase("source of a condition", "[4,[[[0,0,KEY,'',0,'',9]],[PUT],[PUT]]]")]
-    [TestCase("action on an index", "[4,[[],[[6,[9,KEY,'','','','',0]]],[]]]")]
+    [TestCase("action on an index", "[4,[[],[[6,[19,KEY,'','','','',0]]],[]]]")]
     [TestCase("sort order", "[4,[[],[PUT,[3,[0,KEY,'',0,0,9,0,0,0,0,0]]],[]]]")]
     [TestCase("role in a backlog", "[4,[[],[PUT],[],9]]")]
     [TestCase("step of a turn", "[4,[[],[PUT],[],0,false,[1,9,[]]]]")]

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Loom.Core.Model;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -8,6 +9,7 @@ using static Loom.Core.Tests.Records.Shop;
 namespace Loom.Core.Tests.Records;
 
 /// <summary>A writer leaves to the store what the store does anyway, and the results stay the same.</summary>
+[Needs(Need.OwnStore)]
 internal sealed class WriterWorkTests
 {
     /// <summary>Keys and tails on disk have these bytes.</summary>
