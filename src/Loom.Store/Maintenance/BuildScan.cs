@@ -16,10 +16,10 @@ namespace Loom.Store.Maintenance;
 internal sealed class BuildScan
 {
     /// <summary>The memory that is expected for a record, until a scan has measured that.</summary>
-    private const int UsualRecordBytes = 80;
+    private const int UsualRecordBytes = 112;
 
-    /// <summary>The memory of a record's position, and of the end of its line.</summary>
-    private const int PlaceBytes = 20;
+    /// <summary>The memory of a record's position, and of the place of its line.</summary>
+    private const int PlaceBytes = 52;
 
     /// <summary>The max size of the records of one scan. The steps of other indexes wait while it runs.</summary>
     private const long MaxReadBytes = 256 << 20;
@@ -30,7 +30,7 @@ internal sealed class BuildScan
     private readonly BuildValues values;
     private readonly long maxBytes;
     private readonly RecordKey[] places;
-    private readonly List<int> ends;
+    private readonly Dictionary<RecordKey, Range> found;
     private readonly ArrayBufferWriter<byte> lines = new();
     private readonly byte[] buffer = new byte[16 << 10];
 
@@ -43,14 +43,14 @@ internal sealed class BuildScan
     {
         this.maxBytes = maxBytes;
         values = new(index);
-        long recordBytes = before is { ends.Count: > 0 and int count }
+        long recordBytes = before is { found.Count: > 0 and int count }
             ? PlaceBytes + (before.lines.WrittenCount * 9L / 8 / count)
             : UsualRecordBytes;
         OlderPage page = new(index, new((int)Math.Max(1, maxBytes / recordBytes), MaxReadBytes));
         state.Visit(index.Unbuilt, 0, ref page);
         Records = page.Keys.Within(index.Unbuilt);
         places = [.. page.Places];
-        ends = new(places.Length);
+        found = new(places.Length);
         DiskOrder.Sort(places);
     }
 
@@ -60,7 +60,7 @@ internal sealed class BuildScan
     /// <summary>The memory that the scan holds.</summary>
     public long Bytes => ((long)PlaceBytes * places.Length) + lines.WrittenCount;
 
-    public bool IsDone => ends.Count == places.Length || Bytes >= maxBytes;
+    public bool IsDone => found.Count == places.Length || Bytes >= maxBytes;
 
     /// <summary>Appends the line of a record, with the unknown value if the index cannot read it.</summary>
     public static void WriteLine(IBufferWriter<byte> to, RecordKey at, List<TailValue>? computed) =>
@@ -69,7 +69,7 @@ internal sealed class BuildScan
     /// <summary>Reads the next records for a few milliseconds, and returns <see cref="IsDone"/>. It may be repeated after an exception.</summary>
     public bool ReadSlice(in ReadView state)
     {
-        int first = ends.Count;
+        int first = found.Count;
         long work = 0;
         try
         {
@@ -78,7 +78,7 @@ internal sealed class BuildScan
         catch (Exception error) when (error is RecordGoneException or LoomException { Code: LoomErrorCode.Corruption })
         {
             // The record gets no line. A step that still needs it meets the same error, and reports it.
-            ends.Add(lines.WrittenCount);
+            found.Add(places[found.Count], default);
         }
 
         return IsDone;
@@ -86,16 +86,14 @@ internal sealed class BuildScan
         bool Take(int number, ReadOnlyMemory<byte> record)
         {
             RecordKey at = places[first + number];
+            int start = lines.WrittenCount;
             WriteLine(lines, at, values.TryCompute(RecordCodec.Read(at, record)));
-            ends.Add(lines.WrittenCount);
+            found.Add(at, start..lines.WrittenCount);
             work += values.LastWork;
             return work < SliceWork && !IsDone;
         }
     }
 
     /// <summary>Returns the line of a version, or no bytes if the scan has not read it.</summary>
-    public ReadOnlySpan<byte> LineOf(RecordKey at) =>
-        places.AsSpan(0, ends.Count).BinarySearch(at) is >= 0 and int found
-            ? lines.WrittenSpan[(found == 0 ? 0 : ends[found - 1])..ends[found]]
-            : [];
+    public ReadOnlySpan<byte> LineOf(RecordKey at) => lines.WrittenSpan[found.GetValueOrDefault(at)];
 }

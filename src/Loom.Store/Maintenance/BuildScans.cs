@@ -9,7 +9,7 @@ namespace Loom.Store.Maintenance;
 internal sealed class BuildScans(LoomStateMachine machine)
 {
     /// <summary>The memory of all scans. It holds the values of about 100,000 records.</summary>
-    private const long MaxBytes = 8 << 20;
+    private const long MaxBytes = 12 << 20;
 
     /// <summary>A scan with less memory would cover little more than a step.</summary>
     private const long MinBytes = 256 << 10;

@@ -8,9 +8,9 @@ namespace Loom.Store.Mvcc;
 /// </summary>
 internal sealed class EntryArena
 {
-    // The pools hold at most 2 MiB of leaves and 0.8 MiB of branches.
-    private const int PooledLeaves = 1024;
-    private const int PooledBranches = 512;
+    // A step of a load replaces a leaf for each entry. The pools hold at most 4.5 MiB of leaves and 1.6 MiB of branches.
+    private const int PooledLeaves = 4096;
+    private const int PooledBranches = 1024;
 
     private readonly KeyIndexReaders readers = new();
     private readonly KeyNodePool<EntryLeaf> leaves = new(PooledLeaves);
@@ -70,6 +70,7 @@ internal sealed class EntryArena
         own.Generation = Building;
         own.Children.Clear();
         own.Children.AddRange(branch.Children);
+        own.ExpectSearch();
         return own;
     }
 

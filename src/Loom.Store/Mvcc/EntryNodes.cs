@@ -65,6 +65,15 @@ internal sealed class EntryBranch : EntryNode
 
     public Span<EntrySubtree> Span => CollectionsMarshal.AsSpan(Children);
 
+    /// <summary>Prefetches the separators, because a search would wait for one cache miss after another.</summary>
+    public void ExpectSearch()
+    {
+        foreach (ref readonly EntrySubtree child in Span)
+        {
+            Prefetch.Line(in MemoryMarshal.GetArrayDataReference(child.Separator));
+        }
+    }
+
     /// <summary>Returns the first child that may have a key, or the last. One key may have entries in several.</summary>
     public int ChildOf(ReadOnlySpan<byte> key, bool isLast)
     {

@@ -40,6 +40,9 @@ internal sealed partial class KeyIndex
         return entry != EntrySlab.None;
     }
 
+    /// <summary>Prefetches the table's slot for a key that will be looked up soon.</summary>
+    public void ExpectLookup(ReadOnlySpan<byte> key) => table.Expect(KeyEquality.Hash(key));
+
     /// <summary>
     /// Prefetches the keys with these hashes (<see cref="KeyEquality.Hash"/>), which the writer is about to write. Each
     /// key costs three cache misses that depend on each other, so each level is prefetched for all keys before the

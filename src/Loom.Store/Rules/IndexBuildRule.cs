@@ -61,18 +61,17 @@ internal static class IndexBuildRule
     private static LoomErrorCode FillAsGiven(CatalogIndex index, IndexOperation step, StagedView state)
     {
         state.Meter.Charge(8L * step.Text.Length);
-        OlderRecords older = new(index, [], state.Meter);
+        OlderRecords older = new(index, [], state);
         state.Visit(step.Records, 0, ref older);
         FillLines lines = new(step.Text, index.Slot);
-        foreach ((byte[] key, RecordKey at) in older.Found)
+        foreach (OlderRecord record in older.Found)
         {
-            if (lines.SkipTo(at) is not { } values)
+            if (lines.SkipTo(record.At) is not { } values)
             {
                 return LoomErrorCode.InvalidRequest;
             }
 
-            byte[] fillKey = index.FillKey(index.Map.IdOf(key).Span);
-            if (!state.TryGetHead(fillKey, out _) && !TryFill(index, key, fillKey, values, state))
+            if (!state.TryGetHead(record.FillKey, out _) && !TryFill(index, record, values, state))
             {
                 return LoomErrorCode.RequestTooLarge;
             }
@@ -88,7 +87,7 @@ internal static class IndexBuildRule
             byte[] fillKey = index.FillKey(index.Map.IdOf(record.Key).Span);
             if (
                 !state.TryGetHead(fillKey, out _)
-                && !TryFill(index, record.Key, fillKey, TryCompute(index, record, state.Meter), state)
+                && !TryFill(index, new(record.Key, fillKey, At: default), TryCompute(index, record, state.Meter), state)
             )
             {
                 return LoomErrorCode.RequestTooLarge;
@@ -121,14 +120,10 @@ internal static class IndexBuildRule
     }
 
     /// <summary>Gives a record its fill key. Returns false if its id is too long for any entry.</summary>
-    private static bool TryFill(
-        CatalogIndex index,
-        ReadOnlyMemory<byte> record,
-        byte[] key,
-        List<TailValue>? computed,
-        StagedView state
-    )
+    private static bool TryFill(CatalogIndex index, OlderRecord record, List<TailValue>? computed, StagedView state)
     {
+        byte[] key = record.FillKey;
+
         // A record that a put could not store must not stop the build, or one such record would keep a unique index from
         // protecting all others. Queries pass the index over, until it is corrected or deleted.
         ReadOnlyMemory<byte> id = index.Map.IdOfFillKey(key);
@@ -165,22 +160,20 @@ internal static class IndexBuildRule
     }
 
     /// <summary>Returns whether a record stays within the limits with these values and all that it has already.</summary>
-    private static bool FitBesideOthers(
-        MapKeys map,
-        ReadOnlyMemory<byte> record,
-        List<TailValue> added,
-        StagedView state
-    )
+    private static bool FitBesideOthers(MapKeys map, OlderRecord record, List<TailValue> added, StagedView state)
     {
         CatalogIndex[] indexes = state.Catalog.Of(map.Name);
-        ReadOnlyMemory<byte> id = map.IdOf(record);
-        List<TailValue> all = [.. added];
+        ReadOnlyMemory<byte> id = map.IdOf(record.Key);
+        List<TailValue> all = [with(capacity: added.Count + indexes.Length), .. added];
         foreach (CatalogIndex index in indexes)
         {
-            AddValuesOf(index.FillKey(id.Span));
+            if (record.At.Main <= index.DefinedAt)
+            {
+                AddValuesOf(index.FillKey(id.Span));
+            }
         }
 
-        AddValuesOf(record.Span);
+        AddValuesOf(record.Key.Span);
         return RecordValues.Fit(indexes, id, all);
 
         void AddValuesOf(ReadOnlySpan<byte> key)
@@ -190,19 +183,27 @@ internal static class IndexBuildRule
         }
     }
 
-    /// <summary>Collects the keys and versions of the records that were last put before an index was defined.</summary>
-    private readonly record struct OlderRecords(
-        CatalogIndex Index,
-        List<(byte[] Key, RecordKey At)> Found,
-        WorkMeter Meter
-    ) : IKeyVisitor
+    /// <summary>A record that was last put before an index was defined.</summary>
+    /// <param name="Key">Its key.</param>
+    /// <param name="FillKey">Its fill key in that index.</param>
+    /// <param name="At">Its version, which spares the lookups of fill keys in earlier indexes. A step without values leaves it
+    /// out, because those lookups are part of its charge.</param>
+    private readonly record struct OlderRecord(ReadOnlyMemory<byte> Key, byte[] FillKey, RecordKey At);
+
+    /// <summary>Collects the older records of a range.</summary>
+    private readonly record struct OlderRecords(CatalogIndex Index, List<OlderRecord> Found, StagedView State)
+        : IKeyVisitor
     {
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
             if (head.At.Main <= Index.DefinedAt)
             {
-                Meter.Charge(WorkMeter.KeyBytes + key.Length);
-                Found.Add((key.ToArray(), head.At));
+                State.Meter.Charge(WorkMeter.KeyBytes + key.Length);
+                byte[] copy = key.ToArray();
+                OlderRecord record = new(copy, Index.FillKey(Index.Map.IdOf(copy).Span), head.At);
+                State.Expect(key);
+                State.Expect(record.FillKey);
+                Found.Add(record);
             }
 
             return true;

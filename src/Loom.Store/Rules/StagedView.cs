@@ -333,6 +333,9 @@ internal sealed class StagedView(KeyIndex index, IRecordReads records, LeaseTabl
         return (isLive ? head.At.Main : 0, tail);
     }
 
+    /// <inheritdoc cref="KeyIndex.ExpectLookup"/>
+    public void Expect(ReadOnlySpan<byte> key) => index.ExpectLookup(key);
+
     /// <inheritdoc cref="SecondaryIndexes.Open"/>
     public CatalogIndex Open(CatalogIndex defined) => index.Secondary.Open(defined);
 
