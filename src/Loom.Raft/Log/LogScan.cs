@@ -19,7 +19,7 @@ internal readonly record struct UnprovenRecord(RecordKind Kind, byte[] Payload);
 internal sealed class LogScan
 {
     private readonly string directory;
-    private readonly byte[] window = new byte[256 * 1024];
+    private readonly byte[] window = new byte[64 * 1024];
     private readonly List<UnprovenRecord> unproven = [];
 
     private LogScan(string directory, int indexStrideBytes)

@@ -84,7 +84,7 @@ internal static class ProvenEnd
     private static bool IsVouched(IFile file, uint segmentChecksum, LogPosition end)
     {
         long at = Math.Max(LogRecordCodec.RoundUpToBlock(end.Offset + 1), SegmentHeader.BlockBytes);
-        byte[] blocks = new byte[64 * SegmentHeader.BlockBytes];
+        byte[] blocks = new byte[16 * SegmentHeader.BlockBytes];
         for (int length; (length = file.Read(at, blocks)) > 0; at += length)
         {
             for (int block = 0; block < length; block += SegmentHeader.BlockBytes)

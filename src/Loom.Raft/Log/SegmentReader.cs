@@ -15,7 +15,8 @@ internal sealed class SegmentReader(IFileSystem files, string directory, Segment
 
     // The open files, the most recently used one last.
     private readonly List<(long Sequence, IFile File)> open = [];
-    private readonly byte[] window = new byte[128 * 1024];
+
+    private byte[] Window => field ??= new byte[128 * 1024];
 
     /// <summary>
     /// Adds the entries from <paramref name="from"/> to <paramref name="to"/> to a list, as far as their bodies fit
@@ -26,7 +27,7 @@ internal sealed class SegmentReader(IFileSystem files, string directory, Segment
         while (from <= to)
         {
             (EntryPlace place, long reachesTo) = index.Find(from);
-            SegmentScan scan = new(FileOf(place.Sequence), place.Offset, place.ChecksumBefore, long.MaxValue, window);
+            SegmentScan scan = new(FileOf(place.Sequence), place.Offset, place.ChecksumBefore, long.MaxValue, Window);
             long end = Math.Min(to, reachesTo);
             while (from <= end)
             {

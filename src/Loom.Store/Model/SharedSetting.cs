@@ -163,13 +163,14 @@ internal sealed record SharedSetting(
     /// Returns the settings that the operator has chosen explicitly, by a flag of the node or by an option that differs
     /// from its default.
     /// </summary>
-    public static IEnumerable<SharedSetting> Chosen(LoomOptions options) =>
-        All.Where(one =>
+    public static IEnumerable<SharedSetting> Chosen(LoomOptions options)
+    {
+        LoomOptions defaults = new();
+        return All.Where(one =>
             one != Level
-            && (
-                options.HasFlag is { } hasFlag ? one.Flags.Any(hasFlag) : one.Own(options) != one.Own(new LoomOptions())
-            )
+            && (options.HasFlag is { } hasFlag ? one.Flags.Any(hasFlag) : one.Own(options) != one.Own(defaults))
         );
+    }
 
     /// <summary>
     /// Returns the settings of a backup that a restored cluster keeps, as "name=value" (rule S8).

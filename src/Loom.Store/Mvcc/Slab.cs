@@ -16,12 +16,16 @@ internal abstract class Slab
     private const int ChunkBytes = WordBytes << OffsetBits;
     private const int MaxChunks = 1 << (32 - OffsetBits);
 
+    /// <summary>A small store, such as that of a test, then needs no array in the large object heap, which only a full collection frees.</summary>
+    private const int FirstChunkBytes = 16 << 10;
+
     private readonly Stack<int>?[] free = new Stack<int>?[160];
     private readonly Stack<int> freeChunks = new();
     private byte[][] chunks = [];
     private int chunkCount;
     private int open = -1;
-    private int openUsed = ChunkBytes;
+    private int openBytes;
+    private int openUsed;
 
     public long Bytes { get; private set; }
 
@@ -76,9 +80,10 @@ internal abstract class Slab
             return block;
         }
 
-        if (openUsed + size > ChunkBytes)
+        if (openUsed + size > openBytes)
         {
-            open = AddChunk(ChunkBytes);
+            openBytes = open < 0 && size <= FirstChunkBytes ? FirstChunkBytes : ChunkBytes;
+            open = AddChunk(openBytes);
             openUsed = 0;
         }
 
