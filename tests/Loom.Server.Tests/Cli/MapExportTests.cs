@@ -165,7 +165,7 @@ internal sealed class MapExportTests : WithMaps
 
         Assert.That(
             (await ImportAsync("m", string.Join('\n', lines))).Output,
-            Does.StartWith("51 written, 199 unchanged")
+            Does.StartWith("150 written, 100 unchanged")
         );
         Assert.That(Records("m"), Has.Count.EqualTo(250));
     }
@@ -190,6 +190,23 @@ internal sealed class MapExportTests : WithMaps
 
         Assert.That((await ImportAsync("customers", line)).Output, Does.StartWith("1 written"));
         Assert.That(await KeyByEmailAsync(map, correctsFile ? "bob@x" : "ann@x"), Is.EqualTo(9));
+    }
+
+    [Test]
+    public async Task Many_records_share_a_transaction_and_a_refused_one_among_them_is_named()
+    {
+        await AddCustomersAsync();
+        string lines = string.Join(
+            '\n',
+            Enumerable.Range(1000, 1500).Select(id => Line(id, $$"""{"Name":"N","Email":"{{id}}@x","City":"Oslo"}"""))
+        );
+
+        CommandRun refused = await ImportAsync("customers", lines.Replace("2345@x", "ann@x", StringComparison.Ordinal));
+
+        Assert.That(refused.Error, Does.Contain("refuses the record 2345").And.Contain("after 1345 of 1500 records"));
+        Assert.That(Records("customers"), Has.Count.EqualTo(2 + 1345));
+        Assert.That((await ImportAsync("customers", lines)).Output, Does.StartWith("155 written, 1345 unchanged"));
+        Assert.That(Records("customers").DistinctBy(record => record.ModRevision).Count(), Is.LessThan(20));
     }
 
     [Test]

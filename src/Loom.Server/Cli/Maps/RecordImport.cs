@@ -13,9 +13,13 @@ namespace Loom.Server.Cli.Maps;
 /// </summary>
 internal sealed class RecordImport(MapSession map, bool overwrites)
 {
-    // The records of a batch are read with one call, and written at the same time.
-    private const int BatchRecords = 100;
-    private const int BatchBytes = 4 << 20;
+    // One call reads the records of a batch, and one transaction writes them. All other writes wait while it is applied.
+    private const int BatchRecords = 1000;
+    private const int BatchBytes = 512 << 10;
+
+    /// <summary>The max number of transactions at a time. Each record with a time to live needs its own.</summary>
+    private const int MaxWrites = 100;
+
     private const int MaxNamedKeys = 20;
 
     private readonly Dictionary<Outcome, long> counts = Enum.GetValues<Outcome>().ToDictionary(one => one, _ => 0L);
@@ -80,22 +84,21 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
     }
 
     /// <summary>
-    /// Splits the records into batches. No batch has a key twice, because its writes run in no fixed order.
+    /// Splits the records into batches. No batch has a key twice, because a transaction cannot put it twice.
     /// </summary>
     private static IEnumerable<List<ExportedRecord>> Batches(IEnumerable<ExportedRecord> records)
     {
         List<ExportedRecord> batch = [];
+        HashSet<string> ids = [];
         long bytes = 0;
         foreach (ExportedRecord record in records)
         {
-            if (
-                batch.Count == BatchRecords
-                || bytes >= BatchBytes
-                || batch.Exists(other => other.Id.AsSpan().SequenceEqual(record.Id))
-            )
+            string id = Convert.ToHexString(record.Id);
+            if (batch.Count == BatchRecords || bytes >= BatchBytes || !ids.Add(id))
             {
                 yield return batch;
                 batch = [];
+                ids = [id];
                 bytes = 0;
             }
 
@@ -157,64 +160,99 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
         RangeResult[] stored = await map.Session.Client.ReadAsync(store =>
             RangeBatch.ReadAsync(store, queries, ReadConsistency.Linearizable, map.Token).AsTask()
         );
-        Outcome[] outcomes = await map.Session.Client.WriteAsync(store =>
-            Task.WhenAll(batch.Select((record, i) => ImportAsync(store, record, stored[i].KeyValues.SingleOrDefault())))
-        );
-        foreach ((ExportedRecord record, Outcome outcome) in batch.Zip(outcomes))
+        List<RecordWrite> writes = [];
+        foreach ((ExportedRecord record, RangeResult read) in batch.Zip(stored))
+        {
+            KeyValue? old = read.KeyValues.SingleOrDefault();
+            RecordWrite write = new(record, old?.ModRevision.Number ?? 0);
+            if (OutcomeWithoutWrite(write, old) is { } outcome)
+            {
+                Count(record, outcome);
+            }
+            else
+            {
+                writes.Add(write);
+            }
+        }
+
+        RecordWrite[][] transactions =
+        [
+            .. writes.Where(write => write.TimeToLive is null).Chunk(BatchRecords),
+            .. writes.Where(write => write.TimeToLive is not null).Chunk(1),
+        ];
+        foreach (RecordWrite[][] together in transactions.Chunk(MaxWrites))
+        {
+            await map.Session.Client.WriteAsync(store => Task.WhenAll(together.Select(one => WriteAsync(store, one))));
+        }
+    }
+
+    private Outcome? OutcomeWithoutWrite(RecordWrite write, KeyValue? stored) =>
+        write.TimeToLive <= TimeSpan.Zero ? Outcome.Expired
+        : stored is null ? null
+        : stored.Value.Span.SequenceEqual(write.Value) && (stored.Lease != LeaseId.None) == write.TimeToLive.HasValue
+            ? Outcome.Unchanged
+        : overwrites ? null
+        : Outcome.Kept;
+
+    /// <summary>Writes records in one transaction. If that fails, it writes each half, until it knows which record is the cause.</summary>
+    /// <returns>Whether all were written.</returns>
+    private async Task<bool> WriteAsync(LoomClient store, RecordWrite[] writes)
+    {
+        bool isWritten = false;
+        try
+        {
+            TransactionResult result = await (
+                writes is [{ TimeToLive: { } timeToLive }]
+                    ? SharedLeases.WriteAsync(store, map.Name, timeToLive, PutAsync, map.Token)
+                    : PutAsync(LeaseId.None)
+            );
+            isWritten = result.Succeeded;
+        }
+        catch (LoomException refusal) when (IndexRefusal.Is(refusal) && writes is [{ } only])
+        {
+            throw CommandException.Failure(
+                $"an index refuses the record {RecordKeyText.Show(only.Record.Id)}: {refusal.Text.TrimEnd('.')}",
+                "correct its line in the file, or the record that has its unique value"
+            );
+        }
+        catch (LoomException refusal)
+            when (writes.Length > 1 && (IndexRefusal.Is(refusal) || Refusals.AsksForLess(refusal.Code)))
+        {
+            // Nothing was applied.
+        }
+
+        if (isWritten || writes.Length == 1)
+        {
+            Array.ForEach(writes, write => Count(write.Record, isWritten ? Outcome.Written : Outcome.Kept));
+            return isWritten;
+        }
+
+        int half = writes.Length / 2;
+        return await WriteAsync(store, writes[..half]) & await WriteAsync(store, writes[half..]);
+
+        Task<TransactionResult> PutAsync(LeaseId lease)
+        {
+            List<Compare> areUnchanged = [];
+            List<Operation> puts = [];
+            foreach (RecordWrite write in writes)
+            {
+                byte[] key = map.Keys.Record(write.Record.Id);
+                areUnchanged.Add(Conditions.ModRevision(key) == write.StoredRevision);
+                puts.Add(new PutOperation(key, write.Value) { Lease = lease });
+            }
+
+            return store.TransactAsync(new Transaction(areUnchanged, puts, []), null, map.Token);
+        }
+    }
+
+    private void Count(ExportedRecord record, Outcome outcome)
+    {
+        lock (counts)
         {
             counts[outcome]++;
             if (outcome == Outcome.Kept && keptKeys.Count < MaxNamedKeys)
             {
                 keptKeys.Add(RecordKeyText.Show(record.Id));
-            }
-        }
-    }
-
-    private async Task<Outcome> ImportAsync(LoomClient store, ExportedRecord record, KeyValue? stored)
-    {
-        byte[] value = RecordVersion.Add(record.Version, record.Value);
-        TimeSpan? left = record.ExpiresAt - DateTimeOffset.UtcNow;
-        if (left <= TimeSpan.Zero)
-        {
-            return Outcome.Expired;
-        }
-
-        if (stored is not null)
-        {
-            bool expires = stored.Lease != LeaseId.None;
-            if (stored.Value.Span.SequenceEqual(value) && expires == left.HasValue)
-            {
-                return Outcome.Unchanged;
-            }
-
-            if (!overwrites)
-            {
-                return Outcome.Kept;
-            }
-        }
-
-        TransactionResult result = await (
-            left is { } timeToLive
-                ? SharedLeases.WriteAsync(store, map.Name, timeToLive, PutAsync, map.Token)
-                : PutAsync(LeaseId.None)
-        );
-        return result.Succeeded ? Outcome.Written : Outcome.Kept;
-
-        async Task<TransactionResult> PutAsync(LeaseId lease)
-        {
-            byte[] key = map.Keys.Record(record.Id);
-            PutOperation put = new(key, value) { Lease = lease };
-            Compare isUnchanged = Conditions.ModRevision(key) == (stored?.ModRevision.Number ?? 0);
-            try
-            {
-                return await store.TransactAsync(new Transaction([isUnchanged], [put], []), null, map.Token);
-            }
-            catch (LoomException refusal) when (IndexRefusal.Is(refusal))
-            {
-                throw CommandException.Failure(
-                    $"an index refuses the record {RecordKeyText.Show(record.Id)}: {refusal.Text.TrimEnd('.')}",
-                    "correct its line in the file, or the record that has its unique value"
-                );
             }
         }
     }
@@ -239,5 +277,13 @@ internal sealed class RecordImport(MapSession map, bool overwrites)
                 $"the map has other values for {done.Kept} of the keys, and has kept them: {string.Join(' ', keptKeys)}{(done.Kept > keptKeys.Count ? " and more" : "")}",
                 "to replace them, run the command again with --overwrite"
             );
+    }
+
+    /// <summary>A record of the file, and the revision of the stored one, which is 0 if there is none.</summary>
+    private sealed record RecordWrite(ExportedRecord Record, long StoredRevision)
+    {
+        public byte[] Value { get; } = RecordVersion.Add(Record.Version, Record.Value);
+
+        public TimeSpan? TimeToLive { get; } = Record.ExpiresAt - DateTimeOffset.UtcNow;
     }
 }
