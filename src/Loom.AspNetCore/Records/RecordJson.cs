@@ -21,7 +21,7 @@ internal static partial class RecordJson
     /// </summary>
     /// <returns>The readable JSON, or null if the bytes are not JSON, as with MessagePack.</returns>
     public static string? Readable(ReadOnlySpan<byte> value) =>
-        IsJson(value) ? StringOrSpace().Replace(Encoding.UTF8.GetString(value), Rewrite) : null;
+        IsJson(value) ? TokensOrSpace().Replace(Encoding.UTF8.GetString(value), Rewrite) : null;
 
     private static bool IsJson(ReadOnlySpan<byte> value)
     {
@@ -37,7 +37,7 @@ internal static partial class RecordJson
     }
 
     private static string Rewrite(Match token) =>
-        token.ValueSpan[0] == '"' ? EscapeOrControl().Replace(token.Value, RewriteLetter) : "";
+        token.ValueSpan[0] > ' ' ? EscapeOrControl().Replace(token.Value, RewriteLetter) : "";
 
     private static string RewriteLetter(Match match)
     {
@@ -59,10 +59,10 @@ internal static partial class RecordJson
 
     [GeneratedRegex(
         """
-            "(?>[^"\\]+|\\.)*"|[ \t\r\n]+
+            (?>(?:"(?>[^"\\]+|\\.)*"|[^" \t\r\n]+)+)|[ \t\r\n]+
             """
     )]
-    private static partial Regex StringOrSpace();
+    private static partial Regex TokensOrSpace();
 
     [GeneratedRegex(@"\\u[dD][89abAB]..\\u[dD][c-fC-F]..|\\u....|\\.|[\u007F-\u009F\u2028\u2029]")]
     private static partial Regex EscapeOrControl();

@@ -13,6 +13,9 @@ namespace Loom.Server.Cli.Maps;
 /// </summary>
 internal static class ExportCommand
 {
+    /// <summary>Asking whether the output is closed takes a system call.</summary>
+    private const int RecordsPerCheck = 64;
+
     public static Command Create(CommandLineOptions common)
     {
         Command command = new(
@@ -81,7 +84,7 @@ internal static class ExportCommand
         );
         await foreach (KeyValue record in map.ScanAsync(store, map.Keys.Records, state.Revision))
         {
-            if (session.Context.IsOutputClosed())
+            if (count % RecordsPerCheck == 0 && session.Context.IsOutputClosed())
             {
                 return ExitCode.Failure;
             }
