@@ -17,7 +17,7 @@ internal sealed class UpdateInStepsTests
     {
         LoomMap<int, Item> items = SuiteStore.Open().Map<int, Item>("items");
         items.AddIndex("count", item => item.Count);
-        await items.LoadAsync(Enumerable.Range(0, 300).Select(i => new Item("", 300 - i)), item => 300 - item.Count);
+        await items.LoadAsync(Enumerable.Range(0, 1300).Select(i => new Item("", 1300 - i)), item => 1300 - item.Count);
         List<long> totals = [];
 
         long changed = await items
@@ -31,11 +31,11 @@ internal sealed class UpdateInStepsTests
                 progress: new Reports(totals.Add)
             );
 
-        Assert.That(changed, Is.EqualTo(249));
+        Assert.That(changed, Is.EqualTo(1249));
         Assert.That(totals, Is.Ordered.And.Count.GreaterThan(1).And.Contains(changed));
         Assert.That(
             await items.Select(one => one.Count).ToListAsync(),
-            Is.EqualTo(Enumerable.Range(0, 300).Select(i => 300 - i).Select(n => n is > 50 and not 77 ? n + 120 : n))
+            Is.EqualTo(Enumerable.Range(0, 1300).Select(i => 1300 - i).Select(n => n is > 50 and not 77 ? n + 120 : n))
         );
     }
 

@@ -15,8 +15,11 @@ internal sealed class QueryTargets
 {
     private const int MaxListed = 50_000;
 
-    /// <summary>The max number of listed records in a step. One request fetches them, and their size is not known before.</summary>
-    private const int MaxListedInStep = 100;
+    /// <summary>The max number of listed records in a request, because their size is not known before.</summary>
+    private const int MaxListedInRequest = 100;
+
+    /// <summary>The size of the listed records after which a step fetches no more.</summary>
+    private const int StepBytes = 1 << 20;
 
     private readonly QuerySource source;
     private readonly StoreQuery query;
@@ -106,12 +109,20 @@ internal sealed class QueryTargets
         }
 
         int found = listed.BinarySearch(rest.Start, ByteOrder.Instance);
-        int first = found < 0 ? ~found : found;
-        int end = Math.Min(listed.Count, first + Math.Min(limit, MaxListedInStep));
-        KeyValue?[] records = await reader
-            .GetManyAsync(listed[first..end].Select(key => key.ToArray()), default, ct)
-            .ConfigureAwait(false);
-        return ([.. records.OfType<KeyValue>()], end < listed.Count ? listed[end - 1] : default(ReadOnlyMemory<byte>?));
+        int next = found < 0 ? ~found : found;
+        int end = Math.Min(listed.Count, next + limit);
+        List<KeyValue> records = [];
+        while (next < end && records.Sum(static record => (long)record.Value.Length) < StepBytes)
+        {
+            List<ReadOnlyMemory<byte>> keys = listed.Slice(next, Math.Min(end - next, MaxListedInRequest));
+            KeyValue?[] read = await reader
+                .GetManyAsync(keys.Select(key => key.ToArray()), default, ct)
+                .ConfigureAwait(false);
+            records.AddRange(read.OfType<KeyValue>());
+            next += keys.Count;
+        }
+
+        return (records, next < listed.Count ? listed[next - 1] : default(ReadOnlyMemory<byte>?));
     }
 
     /// <summary>Returns a test of whether a record that <see cref="ReadAsync"/> has returned matches the query.</summary>
