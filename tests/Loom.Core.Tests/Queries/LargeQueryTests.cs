@@ -213,7 +213,7 @@ internal sealed class LargeQueryTests
         };
 
         Assert.That(
-            Convert.ToHexString(PackedRows.Write([row])),
+            Convert.ToHexString(PackedRows.Write([row]).Single()),
             Is.EqualTo(
                 "020000006964"
                     + "260200000700000000000000"

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Loom.Core.Model;
 
-/// <summary>Writes the rows of a step that have columns instead of a record into one value, and reads them back.</summary>
+/// <summary>Writes the rows of a step that have columns instead of a record into a few values, and reads them back.</summary>
 /// <remarks>
 /// A row is its id, the size and the 64-bit revision of its record, its sort values and its columns. A size has 32 bits, and bytes follow their
 /// length. A value is its kind, and then either its bytes or its <see cref="Scalar.Bits"/>. All is little-endian. Clients and
@@ -12,32 +12,26 @@ internal static class PackedRows
 {
     private const int BitsBytes = 16;
 
-    public static byte[] Write(List<Row> rows)
+    /// <summary>The size at which a value ends. A larger array would go to the large object heap, and cause full collections.</summary>
+    private const int ValueBytes = 64 << 10;
+
+    public static List<byte[]> Write(ReadOnlySpan<Row> rows)
     {
-        int size = 0;
-        foreach (Row row in rows)
+        List<byte[]> values = [];
+        while (!rows.IsEmpty)
         {
-            size +=
-                (2 * sizeof(int))
-                + sizeof(long)
-                + row.Place.Id.Length
-                + SizeOf(row.Place.Values)
-                + SizeOf(row.Columns!);
+            int count = 0;
+            int size = 0;
+            while (count < rows.Length && size < ValueBytes)
+            {
+                size += SizeOf(rows[count++]);
+            }
+
+            values.Add(Write(rows[..count], size));
+            rows = rows[count..];
         }
 
-        byte[] packed = new byte[size];
-        Span<byte> rest = packed;
-        foreach (Row row in rows)
-        {
-            Write(ref rest, row.Place.Id);
-            Write(ref rest, row.Stored.Bytes);
-            BinaryPrimitives.WriteInt64LittleEndian(rest, row.Stored.Revision);
-            rest = rest[sizeof(long)..];
-            Write(ref rest, row.Place.Values);
-            Write(ref rest, row.Columns!);
-        }
-
-        return packed;
+        return values;
     }
 
     /// <summary>Reads the next row. It has its own copy of all bytes, so it does not keep the others in memory.</summary>
@@ -53,6 +47,26 @@ internal static class PackedRows
             Stored = stored,
             Columns = ReadValues(ref rest, request.Columns!.Length),
         };
+    }
+
+    private static int SizeOf(Row row) =>
+        (2 * sizeof(int)) + sizeof(long) + row.Place.Id.Length + SizeOf(row.Place.Values) + SizeOf(row.Columns!);
+
+    private static byte[] Write(ReadOnlySpan<Row> rows, int size)
+    {
+        byte[] packed = new byte[size];
+        Span<byte> rest = packed;
+        foreach (Row row in rows)
+        {
+            Write(ref rest, row.Place.Id);
+            Write(ref rest, row.Stored.Bytes);
+            BinaryPrimitives.WriteInt64LittleEndian(rest, row.Stored.Revision);
+            rest = rest[sizeof(long)..];
+            Write(ref rest, row.Place.Values);
+            Write(ref rest, row.Columns!);
+        }
+
+        return packed;
     }
 
     private static int SizeOf(ReadOnlySpan<Scalar> values)

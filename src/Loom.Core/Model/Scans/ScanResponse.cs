@@ -4,7 +4,7 @@ namespace Loom.Core.Model;
 
 /// <summary>What one step of a query has found, beside its records.</summary>
 /// <remarks>
-/// It is the value of the first pair of the step's <see cref="RangeResult"/>. The next pair may have <see cref="PackedRows"/>.
+/// It is the value of the first pair of the step's <see cref="RangeResult"/>. The next pairs may have <see cref="PackedRows"/>.
 /// Each further pair is a stored record. That is one of the step's best rows, or a record that only the application can evaluate.
 /// </remarks>
 /// <param name="Next">Where the next step goes on.</param>
@@ -32,8 +32,8 @@ internal sealed record ScanResponse(
     /// <summary>Whether the step has ended because of <see cref="ScanRequest.EndsInTies"/>.</summary>
     public bool IsInTies { get; init; }
 
-    /// <summary>Whether the second pair has <see cref="PackedRows"/>.</summary>
-    public bool HasPackedRows { get; init; }
+    /// <summary>How many pairs after the first have <see cref="PackedRows"/>.</summary>
+    public int PackedPairs { get; init; }
 
     public static ScanResponse Read(RangeResult step) =>
         JsonSerializer.Deserialize(step.KeyValues[0].Value.Span, ScanJson.Default.ScanResponse)!;
@@ -41,14 +41,10 @@ internal sealed record ScanResponse(
     /// <summary>Returns the pairs of a step with these rows.</summary>
     public List<KeyValue> ToPairs(IEnumerable<Row> rows)
     {
-        List<Row> packed = [.. rows.Where(static row => row.Record is null)];
-        ScanResponse response = this with { HasPackedRows = packed.Count > 0 };
+        List<byte[]> packed = PackedRows.Write([.. rows.Where(static row => row.Record is null)]);
+        ScanResponse response = this with { PackedPairs = packed.Count };
         List<KeyValue> pairs = [PairOf(JsonSerializer.SerializeToUtf8Bytes(response, ScanJson.Default.ScanResponse))];
-        if (response.HasPackedRows)
-        {
-            pairs.Add(PairOf(PackedRows.Write(packed)));
-        }
-
+        pairs.AddRange(packed.Select(PairOf));
         pairs.AddRange(rows.Select(static row => row.Record).OfType<KeyValue>());
         return pairs;
     }

@@ -91,6 +91,20 @@ internal sealed class QueryPass
         }
     }
 
+    /// <summary>Gives up the contents if the rows of a step would not fit with them, because dropping rows costs another pass.</summary>
+    public void MakeRoomFor(RangeResult step)
+    {
+        long bytes = step.KeyValues.Sum(static pair => (long)Row.OverheadBytes + pair.Key.Length + pair.Value.Length);
+        if (
+            !arrivesInOrder
+            && Scan is { Groups: null, KeepsOnlyPlaces: false }
+            && Scan.Bytes + bytes > Memory.MaxBytesOfOne
+        )
+        {
+            KeepOnlyPlaces();
+        }
+    }
+
     /// <summary>Takes the memory for what the scan has got, and returns whether the pass goes on.</summary>
     /// <param name="isLast">Whether all was read.</param>
     /// <param name="pageBytes">The memory of the records that the caller has read to evaluate them itself.</param>

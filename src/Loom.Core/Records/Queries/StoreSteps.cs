@@ -116,14 +116,18 @@ internal sealed class StoreSteps(QueryReads reads, QueryPass pass)
             Scan.Groups!.Merge(group);
         }
 
+        pass.MakeRoomFor(step);
         bool isRangeDone = false;
-        for (ReadOnlySpan<byte> packed = response.HasPackedRows ? step.KeyValues[1].Value.Span : []; !packed.IsEmpty; )
+        for (int i = 1; i <= response.PackedPairs; i++)
         {
-            Scan.Merge(PackedRows.Read(ref packed, request));
-            isRangeDone |= Scan.IsRangeDone;
+            for (ReadOnlySpan<byte> packed = step.KeyValues[i].Value.Span; !packed.IsEmpty; )
+            {
+                Scan.Merge(PackedRows.Read(ref packed, request));
+                isRangeDone |= Scan.IsRangeDone;
+            }
         }
 
-        for (int i = response.HasPackedRows ? 2 : 1; i < step.KeyValues.Count; i++)
+        for (int i = 1 + response.PackedPairs; i < step.KeyValues.Count; i++)
         {
             pass.Feed.Add(Scan, step.KeyValues[i], pass.Plan.Index);
             isRangeDone |= Scan.IsRangeDone;
