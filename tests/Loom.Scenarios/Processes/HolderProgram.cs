@@ -35,6 +35,12 @@ internal static class HolderProgram
             return 0;
         }
 
+        if (arguments is [QueryHeapTests.Role, string folder, string kind])
+        {
+            await QueryHeapTests.RunApplicationAsync(folder, kind);
+            return 0;
+        }
+
         if (arguments is [NamedUpdateKillTests.Role, string url])
         {
             await NamedUpdateKillTests.RunUpdaterAsync(url);
