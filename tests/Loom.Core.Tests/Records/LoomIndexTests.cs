@@ -165,7 +165,7 @@ internal sealed class LoomIndexTests
     /// <summary>After a compaction, the query can return only the records that it has read in advance. So they can be counted.</summary>
     [Test]
     [Category(Tier.Slow)]
-    public async Task A_query_of_an_index_holds_at_most_32_MiB_of_records()
+    public async Task A_query_of_an_index_holds_only_one_large_record_at_a_time()
     {
         const int Records = 80;
         const int RecordBytes = 512 << 10;
@@ -197,7 +197,7 @@ internal sealed class LoomIndexTests
                 .With.Property(nameof(LoomException.Code))
                 .EqualTo(LoomErrorCode.Compacted)
         );
-        Assert.That(held, Is.InRange(2, ((32 << 20) / RecordBytes) + 1));
+        Assert.That(held, Is.EqualTo(1));
     }
 
     [Test]

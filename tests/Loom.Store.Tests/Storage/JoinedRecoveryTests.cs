@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.Raft.Platform;
 using Loom.Store.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -118,7 +119,20 @@ internal sealed class JoinedRecoveryTests
             await cluster.StopAsync(member);
         }
 
+        // A stop does not wait for a slow disk, so a member may close its files later.
+        await Wait.UntilAsync(() => Array.TrueForAll(directories, IsUnlocked));
         return directories;
+    }
+
+    private static bool IsUnlocked(string directory)
+    {
+        if (FileLock.TryTake(Path.Combine(directory, "lock"), create: false) is not { } taken)
+        {
+            return false;
+        }
+
+        FileLock.Release(taken);
+        return true;
     }
 
     private static void Flip(string directory, string pattern, int key)
