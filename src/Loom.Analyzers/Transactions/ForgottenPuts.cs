@@ -45,15 +45,32 @@ internal static class ForgottenPuts
                 && KeptMentionsOf(variable).Select(ChangeOf).FirstOrDefault(one => one is not null) is { } change
             )
             {
-                // A method whose code is unknown may only check the object. Another helper may write without a parameter.
-                bool isCertain =
-                    source.ObjectsChangedBy(change, _ => true).Any()
-                    && !parts.OfType<IInvocationOperation>().Any(new TransactionCode(source).Writes);
-                return TransactionRules.NotPut.At(change, isCertain, variable.Symbol.Name);
+                return Report(change, variable.Symbol.Name);
+            }
+        }
+
+        // No variable holds the record in "(await t.GetAsync(map, id)).Visits++" or in "all[0].Visits++".
+        foreach (IOperation value in parts.Where(one => one.Type is { IsReferenceType: true }))
+        {
+            bool isRecord =
+                (value is IAwaitOperation && gets.Contains(StartOf(value)))
+                || (recordTypes.Any(type => IsSame(type, value.Type!)) && results.Contains(StartOf(value)));
+            if (isRecord && ChangeOf(value) is { } change)
+            {
+                return Report(change, value.Syntax.ToString());
             }
         }
 
         return null;
+
+        Diagnostic Report(IOperation change, string name)
+        {
+            // A method whose code is unknown may only check the object. Another helper may write without a parameter.
+            bool isCertain =
+                source.ObjectsChangedBy(change, _ => true).Any()
+                && !parts.OfType<IInvocationOperation>().Any(new TransactionCode(source).Writes);
+            return TransactionRules.NotPut.At(change, isCertain, name);
+        }
 
         // It returns none if other code gets the object, because that code may put it through LoomTransaction.Current.
         IOperation[] KeptMentionsOf(IVariableDeclaratorOperation variable)
@@ -68,6 +85,19 @@ internal static class ForgottenPuts
 
     private static IMethodSymbol? CallOn(IOperation use) =>
         use.Parent is IInvocationOperation call && call.Instance == use ? call.TargetMethod : null;
+
+    /// <summary>Returns the first receiver of a chain of calls, members and elements.</summary>
+    private static IOperation StartOf(IOperation value) =>
+        value switch
+        {
+            IAwaitOperation wait => StartOf(wait.Operation),
+            IConversionOperation cast => StartOf(cast.Operand),
+            IArrayElementReferenceOperation element => StartOf(element.ArrayReference),
+            IMemberReferenceOperation { Instance: { } owner } => StartOf(owner),
+            IInvocationOperation { Instance: { } owner } => StartOf(owner),
+            IInvocationOperation { TargetMethod.IsExtensionMethod: true } call => StartOf(call.Arguments[0].Value),
+            _ => value,
+        };
 
     private static bool IsDeleteOfQuery(IOperation part) =>
         part is IInvocationOperation { TargetMethod.Name: "ExecuteDeleteAsync" };
@@ -84,6 +114,9 @@ internal static class ForgottenPuts
         target.Parent switch
         {
             IMemberReferenceOperation member => ChangeOf(member),
+            IConditionalAccessOperation access when access.Operation == target => ChangeOf(
+                access.WhenNotNull.Descendants().OfType<IConditionalAccessInstanceOperation>().First()
+            ),
             IAssignmentOperation assignment when assignment.Target == target && target is IMemberReferenceOperation =>
                 assignment,
             IIncrementOrDecrementOperation step when target is IMemberReferenceOperation => step,

@@ -20,6 +20,10 @@ internal sealed class ForgottenPutTests
     [TestCase("ann!.Visits++;")]
     [TestCase("ann!.Visits = 1;")]
     [TestCase("ann!.Visit();")]
+    [TestCase("ann?.Visit();")]
+    [TestCase("ann?.Visits += 1;")]
+    [TestCase("""(await t.GetAsync<Customer>("ann"))!.Visits++;""")]
+    [TestCase("""(await t.GetAsync<Customer>("ann"))!.Visit();""")]
     [TestCase("""ann!.Tags.Add("new"); ann.Visits += 1;""")]
     public async Task After_the_advice_the_change_is_stored(string change)
     {
@@ -35,6 +39,7 @@ internal sealed class ForgottenPutTests
 
     [TestCase("ann!.Visits++; t.Rollback();")]
     [TestCase("int visits = ann!.Visits; visits++;")]
+    [TestCase("""new Customer { Visits = (await t.GetAsync<Customer>("ann"))!.Visits }.Visit();""")]
     [TestCase("""ann!.Visits--; if (ann.Visits < 0) { return; } t.Put("ann", ann);""")]
     [TestCase("ann!.Visit(); Customer.Save(ann);")]
     public async Task A_function_that_only_reads_or_may_write_gets_none(string code) =>
@@ -44,12 +49,14 @@ internal sealed class ForgottenPutTests
     [TestCase("await foreach (var ann in t.Query(map).Where(one => one.Visits == 0)) { ann.Visit(); PUT }")]
     [TestCase("var all = await t.Query(map).ToListAsync(); foreach (var ann in all) { ann.Visits++; PUT }")]
     [TestCase("var ann = await t.Query(map).FirstOrDefaultAsync(); ann!.Visits++; PUT")]
+    [TestCase("""(await t.Query(map).FirstAsync()).Visits++; var ann = await t.GetAsync(map, "ann"); PUT""")]
+    [TestCase("var all = await t.Query(map).ToListAsync(); all[0].Visits++; var ann = all[0]; PUT")]
     public async Task After_the_advice_the_change_of_a_result_of_a_query_is_stored(string code)
     {
         Source wrong = Query(code.Replace("PUT", "", StringComparison.Ordinal));
         Assert.That((await wrong.ErrorsAsync()).Select(one => one.Id), Is.EqualTo(["LOOMTXN002"]));
 
-        Source right = Query(code.Replace("PUT", """t.Put(map, "ann", ann);""", StringComparison.Ordinal));
+        Source right = Query(code.Replace("PUT", """t.Put(map, "ann", ann!);""", StringComparison.Ordinal));
         Assert.That(await right.ErrorsAsync(), Is.Empty);
         Assert.That(await right.RunAsync(), Is.EqualTo(1));
     }
