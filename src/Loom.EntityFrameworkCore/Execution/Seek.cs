@@ -28,7 +28,8 @@ internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, boo
     /// <summary>The text with which the next column starts, or null.</summary>
     public Eval? Start { get; init; }
 
-    public bool IsDescending { get; init; }
+    /// <summary>The next columns, if the rows must come in their order.</summary>
+    public SortedColumn[] Order { get; init; } = [];
 
     /// <summary>How many rows the query will probably take, or null if it takes all.</summary>
     public Func<PlanRun, long>? Wanted { get; init; }
@@ -112,9 +113,14 @@ internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, boo
 
         // One more row shows a sort that no tie follows.
         int first = Wanted is null ? 4 * ScanOrder.UsualRows : (int)Math.Min(Wanted(run), 1 << 20) + 1;
-        return Narrow(run, Index.RangeOf(equal), equal.Length) is { } range
-            ? run.View.Lend(Index, range, new(IsDescending, Table.IsAnyOrder, first))
-            : [];
+        if (Narrow(run, Index.RangeOf(equal), equal.Length) is not { } range)
+        {
+            return [];
+        }
+
+        return Order is []
+            ? run.View.Lend(Index, range, new(IsDescending: false, Table.IsAnyOrder, first))
+            : new TurningScan(run.View, Index, first).Lend(range, Order);
     }
 
     /// <summary>Applies the bounds of the next column. It returns null if one is null, with which no value compares.</summary>

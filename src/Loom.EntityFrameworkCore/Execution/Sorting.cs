@@ -12,8 +12,8 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
     /// <summary>How many rows the caller reads at most, so that no others are kept. Null stands for all.</summary>
     public Func<PlanRun, long>? Wanted { get; init; }
 
-    /// <summary>Whether an index gives the rows in the order of the first key, so that only its ties are sorted.</summary>
-    public bool IsPresorted { get; init; }
+    /// <summary>By how many of the first keys an index has sorted the rows, so that only their ties are sorted here.</summary>
+    public int SortedKeys { get; init; }
 
     /// <summary>Whether a key may have another value each time, so that it must be computed only once for a row.</summary>
     public bool IsRandom { get; init; }
@@ -35,7 +35,7 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
                 }
 
                 run.Evaluate(Keys, keys);
-                bool endsTie = IsPresorted && batch.Keys.Count > 0 && Values.Compare(keys[0], batch.Keys[0, 0]) != 0;
+                bool endsTie = batch.Keys.Count > 0 && !Ties(keys, batch.Keys);
                 if (endsTie || batch.Keys.Count / 2 > Math.Max(wanted, 32))
                 {
                     // The input has not moved meanwhile, so the rows that it has lent are still valid afterwards.
@@ -51,7 +51,7 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
                         {
                             object?[] kept = batch.Keys.Of(row);
                             rest.Add(kept);
-                            worst = IsPresorted || IsRandom ? null : kept;
+                            worst = SortedKeys > 0 || IsRandom ? null : kept;
                         }
                     }
 
@@ -72,6 +72,19 @@ internal sealed record Sorting(Cursor Input, int[] Slots, Eval[] Keys, bool[] As
         {
             batch.Dispose();
         }
+    }
+
+    private bool Ties(object?[] keys, SortKeys waiting)
+    {
+        for (int i = 0; i < SortedKeys; i++)
+        {
+            if (Values.Compare(keys[i], waiting[0, i]) != 0)
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     private void Exchange(PlanRun run, object?[] row)

@@ -1,3 +1,4 @@
+using Loom.EntityFrameworkCore.Execution;
 using Loom.EntityFrameworkCore.Tables;
 
 namespace Loom.EntityFrameworkCore.Planning;
@@ -6,9 +7,16 @@ namespace Loom.EntityFrameworkCore.Planning;
 /// <param name="Index">The key or the index.</param>
 /// <param name="Equal">The bounds that fix its first columns.</param>
 /// <param name="Next">The bounds of the column behind those.</param>
-/// <param name="IsSorted">Whether it gives the rows in the order that the query wants.</param>
-internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next, bool IsSorted)
+internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next)
 {
+    /// <summary>The columns behind the fixed ones by which it sorts the rows as the query wants.</summary>
+    public SortedColumn[] Order { get; private init; } = [];
+
+    /// <summary>How many of the query's first sort keys that serves.</summary>
+    public int SortedKeys { get; private init; }
+
+    public bool IsSorted => SortedKeys > 0;
+
     /// <summary>Whether it finds at most one row.</summary>
     public bool IsSingle =>
         Index.IsUnique
@@ -21,16 +29,16 @@ internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next
 
     /// <param name="table">The table.</param>
     /// <param name="conditions">The conditions on its rows.</param>
-    /// <param name="orderedBy">The column by which the query sorts first, or null.</param>
-    public static IndexChoice Best(Table table, TableBounds conditions, TableColumn? orderedBy) =>
+    /// <param name="order">The columns by which the query sorts first.</param>
+    public static IndexChoice Best(Table table, TableBounds conditions, SortedColumn[] order) =>
         table
             .Indexes.Where(index => !index.IsFiltered)
-            .Select(index => Of(index, conditions, orderedBy))
-            .MaxBy(one => (one.Score, one.IsSorted))!;
+            .Select(index => Of(index, conditions).SortedBy(order))
+            .MaxBy(one => (one.Score, one.SortedKeys))!;
 
     public Bound? Find(BoundKind kind) => Array.Find(Next, one => one.Kind == kind);
 
-    private static IndexChoice Of(TableIndex index, TableBounds conditions, TableColumn? orderedBy)
+    private static IndexChoice Of(TableIndex index, TableBounds conditions)
     {
         Bound[] equal =
         [
@@ -42,21 +50,19 @@ internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next
         ];
         if (index.Columns.ElementAtOrDefault(equal.Length) is not { } next)
         {
-            // The entries of one value lie in the order of their ids.
-            TableColumn first = index.Table.Key.Columns[0];
-            return new(index, equal, [], !index.IsKey && first == orderedBy && index.Table.Key.Orders(first));
+            return new(index, equal, []);
         }
 
         if (BoundOf(BoundKind.List) is { } list)
         {
-            return new(index, equal, [list], IsSorted: false);
+            return new(index, equal, [list]);
         }
 
         Bound?[] range =
             !index.Orders(next) ? []
             : BoundOf(BoundKind.Start) is { } start ? [start]
             : [BoundOf(BoundKind.Low), BoundOf(BoundKind.High)];
-        return new(index, equal, [.. range.OfType<Bound>()], next == orderedBy && index.Orders(next));
+        return new(index, equal, [.. range.OfType<Bound>()]);
 
         Bound? BoundOf(BoundKind kind) => conditions.Bounds.Find(one => one.Kind == kind && one.Limits(next));
     }
@@ -67,6 +73,38 @@ internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next
         || equal.Other is Microsoft.EntityFrameworkCore.Query.SqlExpressions.SqlConstantExpression { Value: null }
             ? 2
             : 20;
+
+    /// <summary>Returns this choice with as much of an order as it serves.</summary>
+    private IndexChoice SortedBy(SortedColumn[] wanted)
+    {
+        TableColumn[] parts = Index.PositionColumns;
+        HashSet<TableColumn> known = [.. parts.Take(Equal.Length)];
+        IndexChoice sorted = this;
+        for (int key = 0; key < wanted.Length && Find(BoundKind.List) is null; key++)
+        {
+            // A column that is fixed, or that an earlier key repeats, cannot disturb the order.
+            TableColumn column = wanted[key].Column;
+            if (known.Contains(column))
+            {
+                continue;
+            }
+
+            int part = Array.FindIndex(parts, one => !known.Contains(one));
+            if (
+                part < 0
+                || parts[part] != column
+                || !(part < Index.Columns.Length ? Index : Index.Table.Key).Orders(column)
+            )
+            {
+                break;
+            }
+
+            known.Add(column);
+            sorted = this with { Order = [.. sorted.Order, wanted[key]], SortedKeys = key + 1 };
+        }
+
+        return sorted;
+    }
 
     private int ScoreOfNext(Bound bound) =>
         bound.Kind switch

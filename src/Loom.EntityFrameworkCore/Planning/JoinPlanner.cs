@@ -11,14 +11,14 @@ namespace Loom.EntityFrameworkCore.Planning;
 /// </remarks>
 /// <param name="scope">The SELECT.</param>
 /// <param name="pushed">Further conditions on its rows.</param>
-/// <param name="order">The first key by which its rows will be sorted, or null.</param>
-internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> pushed, OrderingExpression? order)
+/// <param name="order">The keys by which its rows will be sorted.</param>
+internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> pushed, OrderingExpression[] order)
 {
     private readonly HashSet<string> unread = [];
     private readonly List<SqlExpression> untested = [];
 
-    /// <summary>Whether the rows come in the order of that first key.</summary>
-    public bool IsSorted { get; private set; }
+    /// <summary>By how many of the first of those keys the rows come sorted.</summary>
+    public int SortedKeys { get; private set; }
 
     /// <summary>The table that is read first, if that is a scan of its primary key. Otherwise null.</summary>
     public TableRead? FirstScan { get; private set; }
@@ -62,7 +62,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
             parts.Remove(next);
             bool startsWithScan =
                 slots.Count == 0 && movable > 1 && ScoreOf(next).Index < MissingIndexes.LeastUsefulScore;
-            rows = Join(rows, next, [.. slots], slots.Count == 0 && !hasRightJoin ? order : null);
+            rows = Join(rows, next, [.. slots], slots.Count == 0 && !hasRightJoin ? order : []);
             if (startsWithScan && otherStart is not null)
             {
                 next.Table.Read!.Advice = otherStart;
@@ -118,7 +118,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
         List<SqlExpression> ready = ReadyWith(part);
         TableBounds conditions = new(scope.Context, part.Table.Alias, ready);
         return (
-            IndexChoice.Best(part.Table.Table!, conditions, orderedBy: null).Score,
+            IndexChoice.Best(part.Table.Table!, conditions, order: []).Score,
             conditions.Equalities.Any(one => scope.Context.AliasesIn(one.Other).Count > 0),
             scope.Select.Limit is null && ready.Exists(one => scope.Context.AliasesIn(one).Contains(part.Table.Alias))
         );
@@ -128,7 +128,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
     {
         TableBounds conditions = new(scope.Context, part.Table.Alias, ReadyWith(part));
         return MissingIndexes.For(
-            IndexChoice.Best(part.Table.Table!, conditions, orderedBy: null),
+            IndexChoice.Best(part.Table.Table!, conditions, order: []),
             conditions,
             orderedBy: null
         );
@@ -145,7 +145,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
         return (scope.Plan(equal.Select(one => one.Own)), scope.Plan(equal.Select(one => one.Other)));
     }
 
-    private Cursor Join(Cursor input, Part part, int[] earlierSlots, OrderingExpression? wantedOrder)
+    private Cursor Join(Cursor input, Part part, int[] earlierSlots, OrderingExpression[] wantedOrder)
     {
         List<SqlExpression> ready = ReadyWith(part);
         untested.RemoveAll(condition => ready.Contains(condition, ReferenceEqualityComparer.Instance));
@@ -159,7 +159,7 @@ internal sealed class JoinPlanner(Scope scope, IReadOnlyList<SqlExpression> push
             wantedOrder
         );
         Source rows = source.Plan();
-        IsSorted |= source.IsSorted;
+        SortedKeys += source.SortedKeys;
         FirstScan = earlierSlots.Length == 0 && source.ScansKey ? part.Table.Read : FirstScan;
         Join join = new(
             input,

@@ -26,7 +26,7 @@ internal static class SelectPlanner
         Func<PlanRun, int>? limit = CountOf(scope, select.Limit);
         Func<PlanRun, int>? offset = CountOf(scope, select.Offset);
         scope.Wanted = limit is null ? null : run => (long)limit(run) + (offset?.Invoke(run) ?? 0);
-        JoinPlanner joins = new(scope, pushed ?? [], select.GroupBy.Count == 0 ? orderings.FirstOrDefault() : null);
+        JoinPlanner joins = new(scope, pushed ?? [], select.GroupBy.Count == 0 ? orderings : []);
         Cursor rows = joins.Plan();
 
         // These add the aggregates and the row numbers, so they come before the operators that keep whole rows.
@@ -56,11 +56,11 @@ internal static class SelectPlanner
                 Sources.Distinct(run, all(run).Select(_ => run.Evaluate(projection))).Select(static _ => true);
         }
 
-        if (sortKeys.Length > (joins.IsSorted ? 1 : 0))
+        if (sortKeys.Length > joins.SortedKeys)
         {
             plan.Explain(
                 scope,
-                joins.IsSorted ? "Sort only the rows that tie, because they are read in order"
+                joins.SortedKeys > 0 ? "Sort only the rows that tie, because they are read in order"
                     : limit is null ? "Sort all rows"
                     : "Keep the first rows of the order"
             );
@@ -68,7 +68,7 @@ internal static class SelectPlanner
             rows = new Sorting(rows, slots, [.. sortKeys, .. tieKeys], ascends)
             {
                 Wanted = scope.Wanted,
-                IsPresorted = joins.IsSorted,
+                SortedKeys = joins.SortedKeys,
                 IsRandom = orderings.Any(one => PlanContext.IsRandom(one.Expression)),
             }.Rows;
         }
@@ -120,7 +120,7 @@ internal static class SelectPlanner
             return [];
         }
 
-        if (joins is not { FirstScan: { IsTarget: false } first, IsSorted: false } || scope.Select.IsDistinct)
+        if (joins is not { FirstScan: { IsTarget: false } first, SortedKeys: 0 } || scope.Select.IsDistinct)
         {
             return [];
         }

@@ -11,13 +11,13 @@ namespace Loom.EntityFrameworkCore.Planning;
 /// <param name="table">The table.</param>
 /// <param name="conditions">What its rows must pass.</param>
 /// <param name="repeats">Whether it is read again for each outer row.</param>
-/// <param name="order">The order that would spare the query a sort, or null.</param>
-internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bool repeats, OrderingExpression? order)
+/// <param name="order">The order that would spare the query a sort. It may be empty.</param>
+internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bool repeats, OrderingExpression[] order)
 {
     private readonly Scope scope = table.Owner;
 
-    /// <summary>Whether the rows come in that order.</summary>
-    public bool IsSorted { get; private set; }
+    /// <summary>By how many of the first keys of that order the rows come sorted.</summary>
+    public int SortedKeys { get; private set; }
 
     /// <summary>Whether it reads a range of the primary key, or all of it.</summary>
     public bool ScansKey { get; private set; }
@@ -45,7 +45,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
 
         // A run that is limited to some rows reads those instead, and only once.
         Source given = repeats ? Hashed(Sources.Targets(stored)) : Sources.Targets(stored);
-        IsSorted = false;
+        SortedKeys = 0;
         return run => run.Targets is null ? search(run) : given(run);
     }
 
@@ -60,14 +60,21 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
 
     private Source OfTable(Table stored)
     {
-        TableColumn? orderedBy =
-            order?.Expression is ColumnExpression key && key.TableAlias == table.Alias ? stored[key.Name] : null;
-        IndexChoice choice = IndexChoice.Best(stored, conditions, orderedBy);
+        // Turning around in ties pays only if the query can stop early.
+        SortedColumn[] sorted =
+        [
+            .. order
+                .TakeWhile(one => one.Expression is ColumnExpression key && key.TableAlias == table.Alias)
+                .TakeWhile(one => scope.Wanted is not null || one.IsAscending == order[0].IsAscending)
+                .Select(one => new SortedColumn(stored[((ColumnExpression)one.Expression).Name], !one.IsAscending)),
+        ];
+        TableColumn? orderedBy = sorted.FirstOrDefault()?.Column;
+        IndexChoice choice = IndexChoice.Best(stored, conditions, sorted);
 
         // Without a page to cut off, a scan of the rows and a sort take less time than a walk along an index.
         if (choice is { Score: 0, Index.IsKey: false } && scope.Select.Limit is null)
         {
-            choice = IndexChoice.Best(stored, conditions, orderedBy: null);
+            choice = IndexChoice.Best(stored, conditions, order: []);
         }
 
         Context.ReadsOneRow.Add(choice is { IsSingle: true, Index.IsKey: true });
@@ -82,12 +89,12 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
         )
         {
             // A seek that is the same for each outer row is made only once.
-            IndexChoice once = usesOuterRow ? new(stored.Key, [], [], IsSorted: false) : choice;
+            IndexChoice once = usesOuterRow ? new(stored.Key, [], []) : choice;
             Context.Explain(scope, $"{Describe(once)}, once, and keep the rows in a hash table");
             return Hashed(SeekOf(once).Rows);
         }
 
-        IsSorted = choice.IsSorted;
+        SortedKeys = choice.SortedKeys;
         ScansKey = choice is { Index.IsKey: true, IsSingle: false };
         Context.Explain(scope, Describe(choice) + (repeats ? ", for each outer row" : ""));
         Seek seek = SeekOf(choice);
@@ -180,7 +187,7 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
             Low = choice.Find(BoundKind.Low) is { } low ? scope.Plan(low.Other) : null,
             High = choice.Find(BoundKind.High) is { } high ? scope.Plan(high.Other) : null,
             Start = choice.Find(BoundKind.Start) is { } start ? scope.Plan(start.Other) : null,
-            IsDescending = choice.IsSorted && !order!.IsAscending,
+            Order = choice.Order,
             Wanted = choice.IsSorted || scope.Select.Orderings.Count == 0 ? scope.Wanted : null,
         };
 

@@ -42,6 +42,9 @@ internal sealed class TableIndex
 
     public bool IsKey => Definition is null;
 
+    /// <summary>The column of each part of a position. The entries of one value lie in the order of their ids.</summary>
+    public TableColumn[] PositionColumns => IsKey ? Columns : [.. Columns, .. Table.Key.Columns];
+
     public bool IsUnique => Definition?.IsUnique ?? true;
 
     /// <summary>Whether it lacks the rows that do not pass a filter, so that no query may use it.</summary>

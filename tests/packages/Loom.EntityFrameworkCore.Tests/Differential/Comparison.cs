@@ -131,6 +131,7 @@ internal sealed class Comparison : IAsyncDisposable
         await (guarded?.CreateSavepointAsync("statement") ?? Task.CompletedTask);
         side.Commands.Texts.Clear();
         Snapshot.RowsBeforeSweep.Value = side.ActsAsIfLarge ? 3 : null;
+        Execution.TurningScan.FewTiesInTests.Value = side.ActsAsIfLarge ? 1 : null;
         RepeatedSeek.CostOfHash.Value = side.ActsAsIfLarge ? 5 : null;
         try
         {
