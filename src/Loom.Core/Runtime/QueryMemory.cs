@@ -9,6 +9,8 @@ namespace Loom.Core.Runtime;
 /// queries cannot wait for each other in a circle.</para>
 /// <para>The application decides when an open list goes on. So the rows of such a list are <see cref="IReclaimable"/>, and it
 /// finds them again when it needs them.</para>
+/// <para>Large shares are given in their order. But while older shares alone leave no room for the first waiter, later ones may
+/// pass it. Otherwise a reader that the application keeps open would stop all large queries.</para>
 /// </remarks>
 /// <param name="maxBytes">The size of the budget.</param>
 internal sealed class QueryMemory(long maxBytes)
@@ -119,7 +121,20 @@ internal sealed class QueryMemory(long maxBytes)
         : maxBytes;
 
     private bool MustQueue(long bytes, MemoryClaim claim) =>
-        claim == MemoryClaim.InTurn && bytes > SmallBytes && waiters.Count > 0;
+        claim == MemoryClaim.InTurn && bytes > SmallBytes && waiters.First?.Value is { } first && !MayPass(first);
+
+    /// <summary>Returns whether the first waiter would lack its memory even if all that have passed it gave theirs back.</summary>
+    private bool MayPass(Waiter first) =>
+        used - first.PassedBytes + first.Bytes > LimitFor(first.Bytes, MemoryClaim.InTurn);
+
+    /// <summary>Sets the size of a share. Call it under the lock.</summary>
+    private void Book(Account account, long to)
+    {
+        account.Passed = account.Bytes == 0 ? waiters.First?.Value : account.Passed;
+        account.Passed?.PassedBytes += to - account.Bytes;
+        used += to - account.Bytes;
+        account.Bytes = to;
+    }
 
     private bool TryResizeNow(Account account, long to, MemoryClaim claim)
     {
@@ -131,8 +146,7 @@ internal sealed class QueryMemory(long maxBytes)
                 return false;
             }
 
-            used += to - from;
-            account.Bytes = to;
+            Book(account, to);
             if (to < from)
             {
                 Grant();
@@ -142,24 +156,25 @@ internal sealed class QueryMemory(long maxBytes)
         }
     }
 
-    /// <summary>Serves the large waiters in their order, and each small one that fits. Call it under the lock.</summary>
+    /// <summary>Serves each waiter that fits, and need not queue behind the first. Call it under the lock.</summary>
     private void Grant()
     {
-        bool isBlocked = false;
         for (LinkedListNode<Waiter>? node = waiters.First, next; node is not null; node = next)
         {
             next = node.Next;
             long bytes = node.Value.Bytes;
-            bool isLarge = bytes > SmallBytes;
-            if ((isLarge && isBlocked) || used + bytes > LimitFor(bytes, MemoryClaim.InTurn))
+            bool isFirst = node == waiters.First;
+            if (
+                used + bytes > LimitFor(bytes, MemoryClaim.InTurn)
+                || (!isFirst && MustQueue(bytes, MemoryClaim.InTurn))
+            )
             {
-                isBlocked = true;
                 continue;
             }
 
-            used += bytes;
-            node.Value.Account.Bytes += bytes;
-            grantedAt = isBlocked ? grantedAt : Stopwatch.GetTimestamp();
+            // The first waiter passes only itself.
+            Book(node.Value.Account, node.Value.Account.Bytes + bytes);
+            grantedAt = isFirst ? Stopwatch.GetTimestamp() : grantedAt;
             waiters.Remove(node);
             node.Value.SetResult();
         }
@@ -226,9 +241,12 @@ internal sealed class QueryMemory(long maxBytes)
 
         /// <summary>Only the budget sets it, under its lock.</summary>
         public long Bytes { get; set; }
+
+        /// <summary>The waiter that was first when this share began, or null.</summary>
+        public Waiter? Passed { get; set; }
     }
 
-    private sealed class Waiter(Account account, long bytes, long startedAt)
+    internal sealed class Waiter(Account account, long bytes, long startedAt)
         : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public Account Account => account;
@@ -236,6 +254,9 @@ internal sealed class QueryMemory(long maxBytes)
         public long Bytes => bytes;
 
         public long StartedAt => startedAt;
+
+        /// <summary>The memory of the shares that have begun while this waiter was the first.</summary>
+        public long PassedBytes { get; set; }
     }
 }
 

@@ -1,3 +1,5 @@
+using Loom.Core.Runtime;
+
 namespace Loom.Core.Transactions;
 
 /// <summary>
@@ -9,7 +11,7 @@ namespace Loom.Core.Transactions;
 /// So conditions, rights and errors do not depend on it.
 /// </remarks>
 /// <param name="writes">The writes of the run. They tell whether a delete or a put of bytes has replaced an object.</param>
-internal sealed class IdentityMap(WriteList writes)
+internal sealed class IdentityMap(WriteList writes) : IDisposable
 {
     /// <summary>Beyond this size, the read of a further key returns a copy that is not tracked.</summary>
     public const int MaxBytes = 32 << 20;
@@ -19,6 +21,9 @@ internal sealed class IdentityMap(WriteList writes)
 
     private const int OverheadBytes = 256;
 
+    /// <summary>Only the objects beyond this size count in the <see cref="QueryMemory"/>, so a usual transaction never lacks any.</summary>
+    private const int FreeBytes = 512 << 10;
+
     /// <summary>The memory for each stored byte: that byte, and its share of the object, whose text is UTF-16. It was measured as 3.7.</summary>
     public const int MemoryPerByte = 4;
 
@@ -27,6 +32,7 @@ internal sealed class IdentityMap(WriteList writes)
     // The key of each mutable object. An object has only one, or a change of one record would show in another.
     private Dictionary<object, Entry>? owners;
     private InvalidOperationException? lostInOtherType;
+    private MemoryShare? share;
     private long bytes;
 
     /// <summary>
@@ -41,6 +47,7 @@ internal sealed class IdentityMap(WriteList writes)
     /// <param name="position">How many of the function's writes the read has seen.</param>
     /// <param name="isQuery">Whether the read is a step of a loop. It then gets the key's object even if the loop has
     /// put that after its start.</param>
+    /// <exception cref="LoomException">Overloaded: the memory of all queries is used up.</exception>
     public TrackedValue? Read(KeyRange key, TrackedValue? copy, int position, bool isQuery)
     {
         if (!entries.TryGetValue(key, out Entry? entry))
@@ -50,8 +57,8 @@ internal sealed class IdentityMap(WriteList writes)
                 return copy;
             }
 
+            Hold(OverheadBytes + key.Start.Length + (MemoryPerByte * (copy?.Bytes.Length ?? 0)));
             entry = Add(key, position);
-            bytes += OverheadBytes + key.Start.Length + (MemoryPerByte * (copy?.Bytes.Length ?? 0));
         }
 
         if (IsWrittenBetween(key, entry.Position, position))
@@ -180,6 +187,9 @@ internal sealed class IdentityMap(WriteList writes)
         return lostInOtherType;
     }
 
+    /// <summary>Gives its memory back to the queries. The commit can still use the objects.</summary>
+    public void Dispose() => share?.Dispose();
+
     /// <summary>
     /// Records the state of the object that a key was read as, when a put gives the key another one. The function may still
     /// hold the old object. Its changes up to a put may be a part of that put, because a copy shares its lists.
@@ -207,6 +217,21 @@ internal sealed class IdentityMap(WriteList writes)
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Takes the memory for a further object. A wait could last forever, because transactions keep theirs. And with an untracked
+    /// copy, the load would decide whether a change is lost.
+    /// </summary>
+    private void Hold(long more)
+    {
+        long counted = bytes + more - FreeBytes;
+        if (counted > 0 && !(share ??= new(QueryMemory.Current)).TryCover(counted, MemoryClaim.Urgent))
+        {
+            throw share.Memory.UsedUp("a transaction that keeps the records it has read cannot wait for it");
+        }
+
+        bytes += more;
     }
 
     private Entry Add(KeyRange key, int position)

@@ -61,6 +61,9 @@ internal sealed class ReadSet
 
     public List<Compare> Conditions => conditions;
 
+    /// <summary>The bytes that further conditions on <see cref="RangeSource.Matches"/> may have, so that the commit fits a request.</summary>
+    public int RoomForMatches { get; private set; } = MatchCondition.MaxBytes;
+
     /// <summary>Returns the mod revision that a key had when the transaction read it.</summary>
     /// <returns>The revision, 0 if the key was absent, or -1 if the run has not read it or it is not a single
     /// key.</returns>
@@ -226,11 +229,17 @@ internal sealed class ReadSet
     public bool TryAddMatches(Compare others, List<(KeyRange Key, long Revision)> found, KeyRange contended)
     {
         matches ??= new(ReferenceEqualityComparer.Instance);
-        if (matches.Count == MaxMatches || Count + found.Count > MaxConditionsBeforeCover || Covers(others.Range))
+        if (
+            matches.Count == MaxMatches
+            || others.Value.Length > RoomForMatches
+            || Count + found.Count > MaxConditionsBeforeCover
+            || Covers(others.Range)
+        )
         {
             return false;
         }
 
+        RoomForMatches -= others.Value.Length;
         matches.Add(others, contended);
         Require(others);
         found.ForEach(one => AddKey(one.Key, one.Revision));

@@ -117,6 +117,7 @@ internal sealed partial class TransactionReads
         lock (Gate)
         {
             hasEnded = true;
+            objects?.Dispose();
         }
     }
 

@@ -6,6 +6,9 @@ internal sealed partial class TransactionReads
     /// <summary>Whether an earlier run of the function has lost against another writer.</summary>
     public bool FollowsLoss { get; init; }
 
+    /// <inheritdoc cref="ReadSet.RoomForMatches"/>
+    public int RoomForMatches => Set.RoomForMatches;
+
     /// <summary>Returns the keys of a range that the function has written before a read, or null if it has deleted a range there.</summary>
     public KeyRange[]? SingleKeysWritten(KeyRange range, ReadPosition at)
     {

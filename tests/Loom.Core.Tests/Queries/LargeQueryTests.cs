@@ -145,6 +145,19 @@ internal sealed class LargeQueryTests
     }
 
     [Test]
+    public async Task A_loop_over_a_long_list_reads_each_record_once()
+    {
+        LoomMap<int, Ticket> map = await FillAsync(SuiteStore.Open());
+        int[] wanted = [.. Enumerable.Range(0, Records)];
+
+        using QueryTraces traces = new();
+        LoomQuery<int, Ticket> listed = map.Where((key, _) => wanted.Contains(key));
+
+        Assert.That(await listed.AsAsyncEnumerable().Select(one => one.Number).ToListAsync(), Is.EqualTo(wanted));
+        Assert.That(traces.RecordsRead, Is.EqualTo([Records]));
+    }
+
+    [Test]
     public async Task A_sort_against_its_index_stops_early_in_a_run_of_equal_values([Values] bool isInTransaction)
     {
         ILoomStore store = SuiteStore.Open();

@@ -15,6 +15,7 @@ internal sealed class QueryConflictTests
         ["any"] = users => users.AnyAsync(one => one.Email == "new"),
         ["count"] = users => users.CountAsync(one => one.Age > 5),
         ["oldest"] = users => users.Where(one => one.Email != "").OrderByDescending(one => one.Age).FirstAsync(),
+        ["top"] = users => users.OrderByDescending(one => one.Age).Take(2).ToListAsync(),
         ["first"] = users => users.FirstAsync(one => one.Age % 3 == 2),
         ["stream"] = users => users.Where(one => one.Age % 2 == 0).AsAsyncEnumerable().CountAsync().AsTask(),
     };
@@ -49,6 +50,10 @@ internal sealed class QueryConflictTests
     [TestCase("oldest", "delete 8", 1)]
     [TestCase("oldest", "delete 9", 2)]
     [TestCase("oldest", "make 1 old", 2)]
+    [TestCase("top", "insert a child", 1)]
+    [TestCase("top", "delete 1", 1)]
+    [TestCase("top", "make 8 young", 2)]
+    [TestCase("top", "make 1 old", 2)]
     [TestCase("first", "insert a child", 1)]
     [TestCase("first", "delete 8", 1)]
     [TestCase("first", "make 1 old", 2)]
@@ -95,6 +100,66 @@ internal sealed class QueryConflictTests
         });
 
         Assert.That((ran, await users.GetAsync(50)), Is.EqualTo((2, new User("new", 3))));
+    }
+
+    [TestCase("ties")]
+    [TestCase("start")]
+    [CountsRuns]
+    public async Task A_record_that_an_index_reads_and_the_query_drops_conflicts_only_once(string kind)
+    {
+        LoomMap<int, User> users = SuiteStore.Open().Map<int, User>("users");
+        users.AddIndex("email", one => one.Email);
+        await users.FillAsync(new User("ann", 1), new("ann", 2), new("Ann", 3));
+        int ran = 0;
+
+        await users.Store.CommitAsync(async t =>
+        {
+            int found =
+                kind == "ties"
+                    ? (await t.Query(users).OrderBy(one => one.Email).ThenBy(one => one.Age).FirstAsync()).Age
+                    : await t.Query(users).CountAsync(one => one.Email.StartsWith("An"));
+            t.Put("found", found);
+            ran++;
+            Outside(() => users.PutAsync(1, new("ann", 10 + ran)));
+        });
+
+        Assert.That((ran, await users.Store.GetAsync<int>("found")), Is.EqualTo((2, 1)));
+    }
+
+    [TestCase(400, 1)]
+    [TestCase(5000, 2)]
+    [CountsRuns]
+    public async Task A_long_list_commits_although_other_records_keep_changing(int length, int runs)
+    {
+        LoomMap<int, User> users = await FillAsync(10);
+        string[] wanted = ["u7", .. Enumerable.Range(0, length).Select(i => $"{i:d36}")];
+        int ran = 0;
+
+        await users.Store.CommitAsync(async t =>
+        {
+            t.Put("found", await t.Query(users).CountAsync(one => wanted.Contains(one.Email)));
+            ran++;
+            Outside(() => users.PutAsync(1, new($"other{ran}", 1)));
+        });
+
+        Assert.That((ran, await users.Store.GetAsync<int>("found")), Is.EqualTo((runs, 1)));
+    }
+
+    [Test]
+    [CountsRuns]
+    public async Task Many_matches_commit_in_their_second_run_although_other_records_keep_changing()
+    {
+        LoomMap<int, User> users = await FillAsync(TransactionScan.FewRecords + 10);
+        int ran = 0;
+
+        await users.Store.CommitAsync(async t =>
+        {
+            t.Put("found", await t.Query(users).CountAsync(one => one.Age > 1));
+            ran++;
+            Outside(() => users.PutAsync(1, new($"other{ran}", 1)));
+        });
+
+        Assert.That((ran, await users.Store.GetAsync<int>("found")), Is.EqualTo((2, TransactionScan.FewRecords + 8)));
     }
 
     [Test]

@@ -90,6 +90,61 @@ internal sealed class QueryMemoryTests
     }
 
     [Test]
+    public async Task A_sort_waits_for_no_more_memory_than_its_map_can_fill()
+    {
+        QueryMemory memory = QueryMemory.InTests.Value = new(16 << 20);
+        LoomMap<int, Item> map = await FillAsync();
+        using MemoryShare rival = new(memory);
+        rival.TryCover(memory.MaxBytes, MemoryClaim.Urgent);
+
+        Task<List<Item>> sorted = map.OrderBy(one => one.Rank).ToListAsync();
+        await Wait.UntilAsync(() => memory.WaiterCount == 1);
+        rival.ShrinkTo(memory.MaxBytesInTurn - (memory.MaxBytesOfOne / 2));
+
+        Assert.That(await sorted, Has.Count.EqualTo(Records));
+    }
+
+    [Test]
+    public async Task The_objects_that_transactions_keep_count_and_the_advice_helps()
+    {
+        QueryMemory memory = QueryMemory.InTests.Value = new(1 << 20);
+        LoomMap<int, Item> map = SuiteStore.Open().Map<int, Item>("items");
+        await map.FillAsync(Enumerable.Range(0, 100).Select(i => new Item { Count = i, Name = new('x', 5000) }));
+
+        await Assert.ThatAsync(
+            () => map.Store.CommitAsync(async t => t.Put("all", await CountAsync(t.Query(map)))),
+            ErrorCode.IsThrown(LoomErrorCode.Overloaded).And.Message.Contains("Where or Take")
+        );
+        await map.Store.CommitAsync(async t => t.Put("some", await CountAsync(t.Query(map).Take(30))));
+
+        Assert.That(await map.Store.GetAsync<int?>("all"), Is.Null);
+        Assert.That((await map.Store.GetAsync<int>("some"), memory.UsedBytes), Is.EqualTo((30, 0L)));
+
+        static ValueTask<int> CountAsync(LoomQuery<Item> query) => query.AsAsyncEnumerable().CountAsync();
+    }
+
+    [Test]
+    [Needs(Need.OwnStore)]
+    public async Task Later_queries_pass_a_waiter_only_while_older_ones_keep_it_out()
+    {
+        QueryMemory memory = new(80 << 20);
+        using MemoryShare open = new(memory);
+        using MemoryShare first = new(memory);
+        using MemoryShare passing = new(memory);
+        using MemoryShare late = new(memory);
+        await open.WaitAsync(40 << 20, default);
+        Task firstWait = first.WaitAsync(60 << 20, default);
+
+        await passing.WaitAsync(20 << 20, default);
+        open.Dispose();
+        Task lateWait = late.WaitAsync(5 << 20, default);
+        Assert.That(memory.WaiterCount, Is.EqualTo(2));
+
+        passing.Dispose();
+        await Task.WhenAll(firstWait, lateWait);
+    }
+
+    [Test]
     [Needs(Need.OwnStore)]
     public async Task A_full_queue_refuses_at_once_and_a_cancelled_waiter_leaves_it()
     {

@@ -12,7 +12,7 @@ namespace Loom.Core.Model;
 internal sealed record MatchCondition(Term[] Filter, RowOrder Order, int Version)
 {
     /// <summary>The max size of the JSON, which each member parses for each commit.</summary>
-    public const int MaxBytes = 64 << 10;
+    public const int MaxBytes = 512 << 10;
 
     /// <summary>Only records behind this place take part, or all if it is null.</summary>
     public RowPlace? After { get; init; }
@@ -36,14 +36,21 @@ internal sealed record MatchCondition(Term[] Filter, RowOrder Order, int Version
     }
 
     /// <summary>Returns the condition that no record of a range matches that was put after a revision.</summary>
-    public Compare Since(Revision read, KeyRange records)
+    /// <param name="read">The revision.</param>
+    /// <param name="records">The range.</param>
+    /// <param name="maxBytes">The size beyond which it leaves out parts of the filter, and at last the order.</param>
+    public Compare Since(Revision read, KeyRange records, int maxBytes = MaxBytes)
     {
         // A condition that says less conflicts more often, and is just as safe.
         MatchCondition sent = this;
         byte[] json;
-        while ((json = JsonSerializer.SerializeToUtf8Bytes(sent, ScanJson.Default.MatchCondition)).Length > MaxBytes)
+        MatchCondition anyChange = new([], RowOrder.OfKeys, Version);
+        while (
+            (json = JsonSerializer.SerializeToUtf8Bytes(sent, ScanJson.Default.MatchCondition)).Length > maxBytes
+            && !ReferenceEquals(sent, anyChange)
+        )
         {
-            sent = sent.Filter is [] ? new([], RowOrder.OfKeys, Version) : sent.WithoutLargest();
+            sent = sent.Filter is [] ? anyChange : sent.WithoutLargest();
         }
 
         return new(records, CompareTarget.Mod, CompareOperator.Less, read.Number + 1, json)

@@ -70,13 +70,8 @@ internal sealed class PlanBuilder(
         // Even a query that nothing can match reads once, which checks its rights and gives it a revision.
         ScanRange[] read = isEmpty ? [new(all.Start.ToArray(), [.. all.Start.Span, 0])] : [.. found];
         TieOrder? ties =
-            index is not null
-            && isDescending is not null
-            && !isInOrder
-            && !hasRepeats
-            && !isEmpty
-            && query.Grouping is null
-                ? TieOrder.Of(Order, sortedParts.Count, parts, sortedParts.Max() + 1, !descends)
+            isDescending is not null && !isInOrder && !hasRepeats && !isEmpty && query.Grouping is null
+                ? TiesBehind(sortedParts.Count, sortedParts.Max() + 1, !descends)
                 : null;
         return new(index, read, served)
         {
@@ -89,6 +84,7 @@ internal sealed class PlanBuilder(
                 : sortedParts.Count,
             HasRepeats = hasRepeats,
             ServesAll = served.IsSupersetOf(conditions),
+            HasOnlyMatches = guaranteed.IsSupersetOf(conditions),
             IsExact = !isEmpty && !hasRepeats && query.After is null && guaranteed.IsSupersetOf(conditions),
             IsUnique =
                 isEmpty
@@ -171,6 +167,50 @@ internal sealed class PlanBuilder(
 
         // Entries with equal values are in the order of their ids.
         return (index is null || next == parts.Length) && isDescending != !Order.IsIdDescending;
+    }
+
+    /// <summary>Finds how far the sort goes on in one direction among ties, or returns null if it does not.</summary>
+    /// <param name="key">The number of sort keys that tie.</param>
+    /// <param name="equalParts">The number of parts that are equal then.</param>
+    /// <param name="descends">The direction.</param>
+    private TieOrder? TiesBehind(int key, int equalParts, bool descends)
+    {
+        if (index is null && equalParts == parts.Length)
+        {
+            return null;
+        }
+
+        int part = equalParts;
+        for (; key < Order.Keys.Length; key++)
+        {
+            SortKey next = Order.Keys[key];
+            if (Array.IndexOf(parts, next.Term, 0, part) >= 0)
+            {
+                continue;
+            }
+
+            if (
+                part == parts.Length
+                || !parts[part].Equals(next.Term)
+                || !ranges.IsSorted(next.Term)
+                || next.IsDescending != descends
+            )
+            {
+                break;
+            }
+
+            part++;
+        }
+
+        TieOrder ties = new(all.Start.Length, equalParts, part, key);
+        return key == Order.Keys.Length && (index is null || part == parts.Length) && Order.IsIdDescending == descends
+                ? ties with
+                {
+                    SortedKeys = key + 1,
+                    SortsIds = true,
+                }
+            : part > equalParts ? ties with { Next = TiesBehind(key, part, !descends) }
+            : null;
     }
 
     /// <summary>Returns the range of a prefix, without the positions that are known to come before the query's cursor.</summary>

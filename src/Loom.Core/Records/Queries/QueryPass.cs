@@ -20,13 +20,13 @@ internal sealed class QueryPass
     /// <param name="query">The query.</param>
     /// <param name="plan">What is read.</param>
     /// <param name="share">Takes the memory.</param>
-    /// <param name="except">The <see cref="ScanRequest.Except"/>.</param>
-    public QueryPass(IQueriedMap map, StoreQuery query, QueryPlan plan, MemoryShare share, byte[][]? except)
+    /// <param name="transaction">Protects the rows if the store evaluates the query of a transaction. Otherwise null.</param>
+    public QueryPass(IQueriedMap map, StoreQuery query, QueryPlan plan, MemoryShare share, TransactionScan? transaction)
     {
         // A transaction needs the place of each record that takes part in its result, even of one that it skips or adds up.
-        if (except is not null && query.Grouping is not null)
+        if (transaction is not null && query.Grouping is not null)
         {
-            query = query with { Columns = [], Take = TransactionScan.MaxRowsOf(plan) + 1 };
+            query = query with { Columns = [], Take = transaction.MaxRowsOf(plan) + 1 };
         }
 
         this.share = share;
@@ -38,17 +38,17 @@ internal sealed class QueryPass
             Grouping = query.Grouping,
             KnownTypes = query.Grouping is null ? null : query.KnownTypes,
             Columns = query.Columns,
-            Except = except,
+            Except = transaction?.OwnIds,
             Version = map.Indexes.Version,
 
             // A skipped row whose filter fails must still reach the caller.
-            Skip = FailingTerms.MayFail(query.Filter) || except is not null ? 0 : query.Skip,
+            Skip = FailingTerms.MayFail(query.Filter) || transaction is not null ? 0 : query.Skip,
             Limit = query.Skip + (query.Take ?? long.MaxValue / 2),
             After = query.After,
             SortedKeys = plan.SortedKeys,
             HasRepeats = plan.HasRepeats,
         };
-        arrivesInOrder = plan.Ranges.Length == 1 && plan.SortedKeys > query.Order.Keys.Length;
+        arrivesInOrder = plan.ArrivesIn(query.Order);
         Feed = new(map, query);
         Scan = new(Request, Feed.Evaluator, Memory.MaxBytesOfOne);
 
@@ -71,7 +71,7 @@ internal sealed class QueryPass
     /// <summary>It is urgent for a read that must complete synchronously, and so cannot wait for memory.</summary>
     public MemoryClaim Claim { get; init; }
 
-    /// <summary>The memory for which the query must wait before it starts this pass again, or 0 if it has had enough.</summary>
+    /// <summary>The memory that the pass has not got, so that the query must wait and start it again. It is 0 if it has had enough.</summary>
     public long LackedBytes { get; private set; }
 
     private QueryMemory Memory => share.Memory;
@@ -134,7 +134,7 @@ internal sealed class QueryPass
                 throw Memory.UsedUp("a write of a transaction cannot wait for it");
             }
 
-            LackedBytes = Math.Min(Math.Max(2 * bytes, isLast ? 0 : ExpectedBytes()), Memory.MaxBytesOfOne);
+            LackedBytes = bytes;
             return false;
         }
 
@@ -148,9 +148,19 @@ internal sealed class QueryPass
         return !isLast;
     }
 
-    /// <summary>Estimates the memory of the whole pass, so that it must wait only once.</summary>
-    private long ExpectedBytes() =>
-        Scan.Groups is not null ? MaxGroupBytes
-        : arrivesInOrder || Scan.Rows.Count == 0 ? 0
-        : (long)Math.Min(1.25 * Request.Limit * Scan.Rows.Bytes / Scan.Rows.Count, Memory.MaxBytesOfOne);
+    /// <summary>Estimates the memory of the whole pass, so that it must wait only once, and for no more than it can use.</summary>
+    /// <param name="records">The number of records in its ranges.</param>
+    public long BytesToWaitFor(long records)
+    {
+        TopRows rows = Scan.Rows;
+        double scale = rows.Count == 0 || arrivesInOrder ? 0 : 1.25 * Math.Min(Request.Limit, records) / rows.Count;
+
+        // A pass gives up its contents if they are most of its memory.
+        double contents = scale * rows.ContentBytes;
+        double expected = Scan.Groups is not null
+            ? MaxGroupBytes
+            : (scale * (rows.Bytes - rows.ContentBytes))
+                + (2 * rows.ContentBytes > rows.Bytes ? Math.Min(contents, 2 * ContentBytes) : contents);
+        return (long)Math.Min(Math.Max(2 * LackedBytes, expected), Memory.MaxBytesOfOne);
+    }
 }

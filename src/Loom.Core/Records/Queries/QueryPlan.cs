@@ -18,7 +18,7 @@ internal sealed record QueryPlan(IndexLayout? Index, ScanRange[] Ranges, IReadOn
     public TieOrder? Ties { get; init; }
 
     /// <summary>
-    /// For <see cref="Ties"/>, the place behind which the query starts: its value in each part of the index that is a sort key,
+    /// For <see cref="Ties"/>, the place behind which the query starts: its value in each part that is a sort key,
     /// and then its id. It is null without such a place.
     /// </summary>
     public byte[]?[]? Cursor { get; init; }
@@ -32,6 +32,9 @@ internal sealed record QueryPlan(IndexLayout? Index, ScanRange[] Ranges, IReadOn
     /// <summary>Whether the ranges are made from all conditions, so that nearly each record in them matches.</summary>
     public bool ServesAll { get; init; }
 
+    /// <summary>Whether each record in the ranges matches. A bound such as that of <c>StartsWith</c> also lets others in.</summary>
+    public bool HasOnlyMatches { get; init; }
+
     /// <summary>Whether each range has about one record, because it is a whole key, or a value of a unique index.</summary>
     public bool IsUnique { get; init; }
 
@@ -42,6 +45,9 @@ internal sealed record QueryPlan(IndexLayout? Index, ScanRange[] Ranges, IReadOn
 
     /// <summary>The number of sort keys that the plan serves if it turns around in its ties.</summary>
     private int KeysInAnyDirection => Ties?.Deepest.SortedKeys ?? SortedKeys;
+
+    /// <summary>Returns whether all records arrive in the very order of the results.</summary>
+    public bool ArrivesIn(RowOrder order) => Ranges.Length == 1 && SortedKeys > order.Keys.Length;
 
     /// <summary>Returns the read of one of the ranges.</summary>
     public RangeQuery ReadOf(KeyRange range, Revision at) =>

@@ -116,7 +116,7 @@ internal sealed class QueryReads(QuerySource source)
                 query,
                 way == Way.InCaller ? WithFewRanges(query, plan) : plan,
                 share,
-                way == Way.InStore ? InTransaction?.OwnIds : null
+                way == Way.InStore ? InTransaction : null
             )
             {
                 Claim = Reader.At is { IsSynchronous: true } ? MemoryClaim.Urgent : MemoryClaim.InTurn,
@@ -129,7 +129,17 @@ internal sealed class QueryReads(QuerySource source)
             RanInStore = way == Way.InStore;
             bool isUsable = await TryRunAsync(pass, way, ct).ConfigureAwait(false);
             keepsOnlyPlaces = pass.Scan.KeepsOnlyPlaces;
-            return (isUsable && pass.LackedBytes == 0 ? pass.Scan : null, pass.LackedBytes);
+            if (pass.LackedBytes == 0)
+            {
+                return (isUsable ? pass.Scan : null, 0);
+            }
+
+            RangeQuery count = plan.ReadOf(plan.Hull, Revision) with { CountOnly = true };
+            RangeResult all = await Reader
+                .Unprotected()
+                .RangeAsync(count, ConsistencyFor(plan), ct)
+                .ConfigureAwait(false);
+            return (null, pass.BytesToWaitFor(all.TotalCount));
         }
 
         async ValueTask<bool> WaitAsync(long bytes)
@@ -217,7 +227,7 @@ internal sealed class QueryReads(QuerySource source)
         }
 
         // An older revision needs no protection, and has none of the transaction's writes.
-        return source.At.Number > 0 || !TransactionScan.Helps(plan) ? Way.InCaller
+        return source.At.Number > 0 || !TransactionScan.Helps(query, plan) ? Way.InCaller
             : !hasReadMany && scan.TriesFewFirst(plan) ? Way.InCallerIfFew
             : await scan.TryPrepareAsync(ct).ConfigureAwait(false) ? Way.InStore
             : Way.InCaller;

@@ -57,13 +57,10 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
         [EnumeratorCancellation] CancellationToken ct
     )
     {
-        for (
-            long passRows = mayStopEarly ? FirstStreamedRows : long.MaxValue / PassGrowth;
-            query.Take != 0;
-            passRows = Math.Min(passRows, int.MaxValue) * PassGrowth
-        )
+        PassSize size = new(mayStopEarly ? FirstStreamedRows : long.MaxValue / PassGrowth, IsStrict: false);
+        while (query.Take != 0)
         {
-            (HeldRows found, StoreQuery rest, bool hasMore) = await FindRowsAsync(query, passRows, mayStopEarly, ct)
+            (HeldRows found, StoreQuery rest, bool hasMore) = await FindRowsAsync(query, size, mayStopEarly, ct)
                 .ConfigureAwait(false);
             using HeldRows rows = found;
             RowPlace? last = rest.After;
@@ -86,6 +83,14 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
             {
                 break;
             }
+
+            // Rows beyond those that a list could keep would only make it wait, and be taken from it again.
+            size = rows.IsCut
+                ? new(Math.Max(2 * taken, FirstStreamedRows), IsStrict: true)
+                : size with
+                {
+                    Rows = Math.Min(size.Rows, int.MaxValue) * PassGrowth,
+                };
 
             // The store does not say where the rows lie that it has skipped, so only a row behind them counts as progress.
             query = last == query.After ? query : rest with { After = last, Take = query.Take - taken };
@@ -226,14 +231,14 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
     /// <returns>The other rows, the query that starts with them, and whether more may follow them.</returns>
     private async ValueTask<(HeldRows Rows, StoreQuery Query, bool HasMore)> FindRowsAsync(
         StoreQuery query,
-        long passRows,
+        PassSize size,
         bool isOpenList,
         CancellationToken ct
     )
     {
         QueryScan scan = query.Groups is { } records
             ? ScanGroups(query, await GroupAsync(records, ct).ConfigureAwait(false))
-            : await PassAsync(query, passRows, ct).ConfigureAwait(false);
+            : await PassAsync(query, size, ct).ConfigureAwait(false);
         List<Row> rows = scan.Rows.TakeSorted();
         int skipped = (int)Math.Min(query.Skip - scan.Skipped, rows.Count);
         RowsUsed += query.Groups is null ? scan.Skipped + rows.Count : 0;
@@ -270,13 +275,8 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
         }
     }
 
-    /// <summary>Finds the next rows. Without a sorted plan each pass reads all, so it then takes as many as it can hold.</summary>
-    private ValueTask<QueryScan> PassAsync(StoreQuery query, long rows, CancellationToken ct) =>
-        WithPlanAsync(
-            query,
-            (all, plan) => Reads.ScanAsync(plan.SortedKeys > 0 ? all.Limited(rows) : all, plan, share, ct),
-            ct
-        );
+    private ValueTask<QueryScan> PassAsync(StoreQuery query, PassSize size, CancellationToken ct) =>
+        WithPlanAsync(query, (all, plan) => Reads.ScanAsync(size.Limit(all, plan), plan, share, ct), ct);
 
     private async ValueTask<GroupTable> GroupAsync(StoreQuery query, CancellationToken ct) =>
         (
@@ -359,5 +359,17 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
         {
             // The query has its answer without the index, and a later one tries again.
         }
+    }
+
+    /// <summary>How many rows a pass finds.</summary>
+    /// <param name="Rows">The number of rows.</param>
+    /// <param name="IsStrict">Whether it also holds without a sorted plan. Each such pass reads all, so it usually takes all.</param>
+    private readonly record struct PassSize(long Rows, bool IsStrict)
+    {
+        // Each pass reads a record of each range, so a shorter one would save nothing.
+        public StoreQuery Limit(StoreQuery query, QueryPlan plan) =>
+            IsStrict ? query.Limited(Rows)
+            : plan.SortedKeys > 0 ? query.Limited(Math.Max(Rows, 2L * plan.Ranges.Length))
+            : query;
     }
 }

@@ -2,49 +2,24 @@ using Loom.Core.Model;
 
 namespace Loom.Core.Records;
 
-/// <summary>Says how the entries that tie in a range of an index are sorted, if they are read from their other end.</summary>
+/// <summary>Says how the keys or the index entries that tie in a range are sorted, if they are read from their other end.</summary>
 /// <remarks>
-/// An index ascends in all its parts and in the ids. So a descending sort meets its ties in the wrong order, and would have to
+/// Both ascend in all their parts and in the ids. So a descending sort meets its ties in the wrong order, and would have to
 /// read all of them for its first row.
 /// </remarks>
+/// <param name="PartsStart">The number of bytes of a position before its first part.</param>
 /// <param name="EqualParts">The number of leading parts in which the ties are equal.</param>
-/// <param name="SortedParts">The number of leading parts that are then equal or sorted. The id counts as the last part.</param>
+/// <param name="SortedParts">The number of leading parts that are then equal or sorted.</param>
 /// <param name="SortedKeys">The <see cref="ScanRequest.SortedKeys"/> of the ties.</param>
-/// <param name="Next">The order of the entries that tie in those keys too, or null.</param>
-internal sealed record TieOrder(int EqualParts, int SortedParts, int SortedKeys, TieOrder? Next)
+internal sealed record TieOrder(int PartsStart, int EqualParts, int SortedParts, int SortedKeys)
 {
+    /// <summary>Whether the ids are sorted too, so that the ties are in the very order of the results.</summary>
+    public bool SortsIds { get; init; }
+
+    /// <summary>The order of the entries that tie in the <see cref="SortedKeys"/> too, or null.</summary>
+    public TieOrder? Next { get; init; }
+
     public TieOrder Deepest => Next?.Deepest ?? this;
-
-    /// <summary>Finds how far a sort goes on in one direction, or returns null if it does not.</summary>
-    /// <param name="order">The sort.</param>
-    /// <param name="key">The number of sort keys that tie.</param>
-    /// <param name="parts">The parts of the index.</param>
-    /// <param name="equalParts">The number of parts that are equal then.</param>
-    /// <param name="descends">The direction.</param>
-    public static TieOrder? Of(RowOrder order, int key, Term[] parts, int equalParts, bool descends)
-    {
-        int part = equalParts;
-        for (; key < order.Keys.Length; key++)
-        {
-            SortKey next = order.Keys[key];
-            if (Array.IndexOf(parts, next.Term, 0, part) >= 0)
-            {
-                continue;
-            }
-
-            if (part == parts.Length || !parts[part].Equals(next.Term) || next.IsDescending != descends)
-            {
-                break;
-            }
-
-            part++;
-        }
-
-        return key == order.Keys.Length && part == parts.Length && order.IsIdDescending == descends
-                ? new(equalParts, part + 1, key + 1, null)
-            : part > equalParts ? new(equalParts, part, key, Of(order, key, parts, part, !descends))
-            : null;
-    }
 
     /// <summary>Splits what a plan has left of a range into the ties of an entry, and the entries behind those.</summary>
     /// <param name="plan">The plan.</param>
@@ -53,26 +28,21 @@ internal sealed record TieOrder(int EqualParts, int SortedParts, int SortedKeys,
     /// <returns>The plan that reads the ties from their other end, and the rest of the range. Each is null if it is empty.</returns>
     public (QueryPlan? Ties, ScanRange? Behind) Split(QueryPlan plan, ScanRange range, byte[] last)
     {
-        int end = MapKeys.EntryPrefixLength(last);
+        byte[] next = [.. last, 0];
+        int end = PartsStart;
         bool hasCursor = plan.Cursor is not null;
         for (int part = 0; part < EqualParts; part++)
         {
-            ReadOnlySpan<byte> value = last.AsSpan(end, last.AsSpan(end).IndexOf((byte)0));
+            ReadOnlySpan<byte> value = next.AsSpan(end, next.AsSpan(end).IndexOf((byte)0));
             hasCursor = hasCursor && (plan.Cursor![part] is not { } own || value.SequenceEqual(own));
             end += value.Length + 1;
         }
 
-        ScanRange all = new(last[..end], PartRanges.Behind(last[..(end - 1)]));
-        ScanRange unread = plan.IsDescending
-            ? range.Before(last).From(all.Start)
-            : range.From([.. last, 0]).Before(all.End);
+        ScanRange all = new(next[..(end - 1)], PartRanges.Behind(next[..(end - 1)]));
+        ScanRange unread = plan.IsDescending ? range.Before(last).From(all.Start) : range.From(next).Before(all.End);
         if (hasCursor)
         {
-            byte[] cursor =
-            [
-                .. all.Start,
-                .. plan.Cursor![EqualParts..SortedParts].Aggregate(static (x, y) => [.. x!, 0, .. y!])!,
-            ];
+            byte[] cursor = CursorAmong(all.Start, plan);
             unread = plan.IsDescending ? unread.From(cursor) : unread.Before(PartRanges.Behind(cursor));
         }
 
@@ -85,5 +55,21 @@ internal sealed record TieOrder(int EqualParts, int SortedParts, int SortedKeys,
         };
         ScanRange rest = plan.IsDescending ? range.Before(all.Start) : range.From(all.End);
         return (unread.Keys.IsEmpty() ? null : ties, rest.Keys.IsEmpty() ? null : rest);
+    }
+
+    /// <summary>Returns the leading parts of the position that the plan's cursor would have among the ties of some parts.</summary>
+    private byte[] CursorAmong(byte[] equal, QueryPlan plan)
+    {
+        byte[] sorted = plan.Cursor![EqualParts..SortedParts].Aggregate(equal, static (x, y) => [.. x, 0, .. y!]);
+        if (!SortsIds)
+        {
+            return sorted;
+        }
+
+        // A key is its own id. That of the cursor may lie in another range, and then says nothing about these ties.
+        byte[] whole = plan.Index is null
+            ? [.. equal[..PartsStart], .. plan.Cursor[^1]!]
+            : [.. sorted, 0, .. plan.Cursor[^1]!];
+        return whole.AsSpan().StartsWith([.. sorted, (byte)0]) ? whole : sorted;
     }
 }

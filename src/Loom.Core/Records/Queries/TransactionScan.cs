@@ -19,6 +19,9 @@ internal sealed class TransactionScan(Reader reader, MapIndexes map)
 
     private const int MaxOwnRecords = 1000;
 
+    /// <summary>The max size of a condition until the transaction has lost. Each member parses it, and it fills the log.</summary>
+    private const int UsualConditionBytes = 32 << 10;
+
     // The records that the transaction has written, by their keys. A deleted one is null.
     private Dictionary<KeyRange, KeyValue?>? own;
 
@@ -27,12 +30,14 @@ internal sealed class TransactionScan(Reader reader, MapIndexes map)
 
     private TransactionReads Run => reader.Transaction!;
 
-    /// <summary>Returns whether the ranges of a plan hold records that do not match, or are too many to protect each.</summary>
-    public static bool Helps(QueryPlan plan) =>
-        plan.Ranges.Length > ScanRequest.MaxRanges || (!plan.ServesAll && !plan.IsUnique);
+    /// <summary>Returns whether a plan reads records that take no part in the result, or has too many ranges to protect each.</summary>
+    public static bool Helps(StoreQuery query, QueryPlan plan) =>
+        plan.Ranges.Length > ScanRequest.MaxRanges
+        || (!plan.IsUnique && (!plan.HasOnlyMatches || (query.Take < int.MaxValue && !plan.ArrivesIn(query.Order))));
 
     /// <summary>Returns the max number of rows that get conditions of their own. With more, all records of the range are protected.</summary>
-    public static int MaxRowsOf(QueryPlan plan) => plan.Index is null ? FewRecords : ReadSet.MaxConditionsBeforeCover;
+    public int MaxRowsOf(QueryPlan plan) =>
+        plan.Index is null && !Run.FollowsLoss ? FewRecords : ReadSet.MaxConditionsBeforeCover;
 
     /// <summary>Returns whether the caller should try a short read with its own conditions first.</summary>
     public bool TriesFewFirst(QueryPlan plan) =>
@@ -115,8 +120,9 @@ internal sealed class TransactionScan(Reader reader, MapIndexes map)
             After = request.After,
             Last = rows.Bound,
         };
+        int room = Math.Min(Run.FollowsLoss ? int.MaxValue : UsualConditionBytes, Run.RoomForMatches);
         return Run.TryProtect(
-            others.Since(new(Run.Revision), RecordsOf(pass.Plan)),
+            others.Since(new(Run.Revision), RecordsOf(pass.Plan), room),
             [.. rows.Unsorted.Select(row => (KeyRange.Single(map.Keys.Record(row.Place.Id)), row.Stored.Revision))],
             contended: pass.Plan.Hull
         );
