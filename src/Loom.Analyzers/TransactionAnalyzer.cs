@@ -84,9 +84,7 @@ public sealed class TransactionAnalyzer : DiagnosticAnalyzer
         )
         {
             findings.Add(
-                function is IAnonymousFunctionOperation
-                    ? ForgottenPuts.Check(function, method.Parameters[0], source)
-                    : null
+                function is IAnonymousFunctionOperation ? new ForgottenPuts(source, function).Check(code) : null
             );
             findings.AddRange(new OutsideObjects(source).Check(function));
         }

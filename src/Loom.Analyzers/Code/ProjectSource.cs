@@ -134,13 +134,9 @@ internal sealed class ProjectSource(SemanticModel file, CancellationToken token)
         HashSet<IOperation> seen
     )
     {
-        if (TargetOf(write) is { } target && counts(write))
+        if (TargetOf(write) is not null && counts(write))
         {
-            IOperation? owner = write is IInvocationOperation or IMethodReferenceOperation
-                ? target
-                : (target as IMemberReferenceOperation)?.Instance
-                    ?? (target as IArrayElementReferenceOperation)?.ArrayReference;
-            return owner is null ? [] : [owner];
+            return OwnerOfTarget(write) is { } owner ? [owner] : [];
         }
 
         if (write is not IInvocationOperation call || CalleeOf(call) is not { } body || !seen.Add(body))

@@ -95,6 +95,16 @@ internal static class Variables
             _ => null,
         };
 
+    /// <summary>Returns the object that an operation changes itself, or null if it changes only a variable or nothing.</summary>
+    public static IOperation? OwnerOfTarget(IOperation write) =>
+        TargetOf(write) switch
+        {
+            var collection when write is IInvocationOperation or IMethodReferenceOperation => collection,
+            IMemberReferenceOperation member => member.Instance,
+            IArrayElementReferenceOperation element => element.ArrayReference,
+            _ => null,
+        };
+
     /// <summary>
     /// Returns the initializer of a local variable, or the expression itself if it is no local variable.
     /// </summary>

@@ -2,6 +2,9 @@ using Loom.Analyzers.Checks;
 using Loom.Analyzers.Code;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.Operations;
+using static Loom.Analyzers.Code.Variables;
+using static Loom.Analyzers.Code.WorkflowApi;
+using static Loom.Analyzers.Transactions.StoreApi;
 
 namespace Loom.Analyzers.Transactions;
 
@@ -9,118 +12,133 @@ namespace Loom.Analyzers.Transactions;
 /// Finds a function that changes a record and has no write at all, as one would with EF Core's change tracking. The commit cannot
 /// refuse that, because a function may rightly change an object and then decide to store nothing.
 /// </summary>
-internal static class ForgottenPuts
+/// <param name="source">The project, with the helpers that the function calls.</param>
+/// <param name="function">The lambda of a transaction.</param>
+internal sealed class ForgottenPuts(ProjectSource source, IOperation function)
 {
-    /// <summary>Reports the first change of an object that a function has read, if no path of that function writes.</summary>
-    /// <param name="function">A lambda, local function or method.</param>
-    /// <param name="transaction">Its parameter of the type LoomTransaction.</param>
-    /// <param name="source">The project, with the methods that the function calls on its objects.</param>
-    public static Diagnostic? Check(IOperation function, IParameterSymbol transaction, ProjectSource source)
+    private readonly ValueOrigins origins = new(source);
+
+    /// <summary>Reports the first change of an object that the function has read, if none of its paths writes.</summary>
+    public Diagnostic? Check(TransactionCode code)
     {
-        IOperation[] parts = [.. function.Descendants()];
-        IParameterReferenceOperation[] uses =
-        [
-            .. parts.OfType<IParameterReferenceOperation>().Where(one => IsSame(one.Parameter, transaction)),
-        ];
-        if (!uses.All(use => CallOn(use)?.Name is "GetAsync" or "Query") || parts.Any(IsDeleteOfQuery))
+        if (function.Descendants().OfType<IInvocationOperation>().Any(call => code.Writes(call) || code.Decides(call)))
         {
             return null;
         }
 
-        IVariableDeclaratorOperation[] variables = [.. parts.OfType<IVariableDeclaratorOperation>()];
-        IOperation[] gets = [.. uses.Where(use => CallOn(use)!.Name == "GetAsync")];
-        IOperation[] queries = [.. uses.Except(gets)];
-
-        // A query also returns lists and objects of a Select, which a function may change as it likes.
-        ITypeSymbol[] recordTypes = [.. queries.Select(use => CallOn(use)!.TypeArguments.Last())];
-        IOperation[] results = [.. queries, .. variables.Where(one => Has(one, queries)).SelectMany(KeptMentionsOf)];
-        foreach (IVariableDeclaratorOperation variable in variables.Where(one => one.Symbol.Type.IsReferenceType))
+        Expression[] parts = [.. PartsOf(function, call: null, [])];
+        if (parts.Any(MayWriteElsewhere))
         {
-            IOperation origin = (variable.Parent as IForEachLoopOperation)?.Collection ?? variable;
-            bool isRecord =
-                Has(variable, gets)
-                || (recordTypes.Any(type => IsSame(type, variable.Symbol.Type)) && Has(origin, results));
-            if (
-                isRecord
-                && KeptMentionsOf(variable).Select(ChangeOf).FirstOrDefault(one => one is not null) is { } change
-            )
+            return null;
+        }
+
+        // A method whose code is unknown may only check the object.
+        return FindChange(parts, ChangedBy, isCertain: true) ?? FindChange(parts, GivenToUnknown, isCertain: false);
+    }
+
+    private static IOperation? ChangedBy(IOperation write) => IsUnstored(TargetOf(write)) ? null : OwnerOfTarget(write);
+
+    private static bool IsUnstored(IOperation? value) =>
+        (value as IMemberReferenceOperation)
+            ?.Member.GetAttributes()
+            .Any(one => one.AttributeClass?.Name == "JsonIgnoreAttribute" && one.NamedArguments.IsEmpty) == true;
+
+    /// <summary>Returns the type of the records that a read, a query or a map gives, or null for any other expression.</summary>
+    private static ITypeSymbol? RecordTypeOf(IOperation value) =>
+        value is IInvocationOperation call && (IsReadOfKey(call) || IsTransactionCall(call, "Query"))
+            ? call.TargetMethod.TypeArguments.LastOrDefault()
+                ?? call.TargetMethod.ContainingType.TypeArguments.LastOrDefault()
+        : IsMap(value.Type) ? ((INamedTypeSymbol)value.Type!).TypeArguments.LastOrDefault()
+        : null;
+
+    /// <summary>Returns all operations of a function, and of the helpers that it calls.</summary>
+    private IEnumerable<Expression> PartsOf(IOperation body, Expression? call, HashSet<IOperation> followed)
+    {
+        foreach (Expression part in body.Descendants().Select(one => new Expression(one, call)))
+        {
+            yield return part;
+            if (part is { Operation: IInvocationOperation inner, Depth: < Expression.MaxDepth } && followed.Add(inner))
             {
-                return Report(change, variable.Symbol.Name);
+                foreach (Expression deeper in source.CalleesOf(inner).SelectMany(one => PartsOf(one, part, followed)))
+                {
+                    yield return deeper;
+                }
             }
-        }
-
-        // No variable holds the record in "(await t.GetAsync(map, id)).Visits++" or in "all[0].Visits++".
-        foreach (IOperation value in parts.Where(one => one.Type is { IsReferenceType: true }))
-        {
-            bool isRecord =
-                (value is IAwaitOperation && gets.Contains(StartOf(value)))
-                || (recordTypes.Any(type => IsSame(type, value.Type!)) && results.Contains(StartOf(value)));
-            if (isRecord && ChangeOf(value) is { } change)
-            {
-                return Report(change, value.Syntax.ToString());
-            }
-        }
-
-        return null;
-
-        Diagnostic Report(IOperation change, string name)
-        {
-            // A method whose code is unknown may only check the object. Another helper may write without a parameter.
-            bool isCertain =
-                source.ObjectsChangedBy(change, _ => true).Any()
-                && !parts.OfType<IInvocationOperation>().Any(new TransactionCode(source).Writes);
-            return TransactionRules.NotPut.At(change, isCertain, name);
-        }
-
-        // It returns none if other code gets the object, because that code may put it through LoomTransaction.Current.
-        IOperation[] KeptMentionsOf(IVariableDeclaratorOperation variable)
-        {
-            IOperation[] mentions =
-            [
-                .. parts.OfType<ILocalReferenceOperation>().Where(one => IsSame(one.Local, variable.Symbol)),
-            ];
-            return mentions.Any(IsPassedOn) ? [] : mentions;
         }
     }
 
-    private static IMethodSymbol? CallOn(IOperation use) =>
-        use.Parent is IInvocationOperation call && call.Instance == use ? call.TargetMethod : null;
+    private Diagnostic? FindChange(Expression[] parts, Func<IOperation, IOperation?> changedBy, bool isCertain) =>
+        parts
+            .Select(part => (part.Site, Record: RecordAround(part.Beside(changedBy(part.Operation)))))
+            .Where(one => one.Record is not null)
+            .Select(one =>
+                TransactionRules.NotPut.At(one.Site, isCertain, one.Record!.Resolved().Operation.Syntax.ToString())
+            )
+            .FirstOrDefault();
 
-    /// <summary>Returns the first receiver of a chain of calls, members and elements.</summary>
-    private static IOperation StartOf(IOperation value) =>
-        value switch
+    private IOperation? GivenToUnknown(IOperation part) =>
+        part is IInvocationOperation { TargetMethod.ReturnsVoid: true } call && IsUnknown(call) ? call.Instance : null;
+
+    private bool IsUnknown(IInvocationOperation call) =>
+        !source.CalleesOf(call).Any()
+        && (
+            call.TargetMethod.MethodKind == MethodKind.DelegateInvoke
+            || !(IsOfLoom(call.TargetMethod) || IsOfDotNet(call.TargetMethod.ContainingType))
+        );
+
+    /// <summary>Returns whether unknown code gets the transaction, or a record that it may put through <c>LoomTransaction.Current</c>.</summary>
+    private bool MayWriteElsewhere(Expression part) =>
+        part.Operation is IArgumentOperation { Value: var value, Parent: var target }
+        && (
+            IsTransaction(value.Unwrapped().Type)
+                ? target is not IInvocationOperation known || !source.CalleesOf(known).Any()
+                : target is IInvocationOperation call
+                    && IsUnknown(call)
+                    && value.Unwrapped().Type is { IsReferenceType: true, SpecialType: not SpecialType.System_String }
+                    && WaysToReads([part.Beside(value)!], []).Any()
+        );
+
+    /// <summary>Returns the record that an object is, or is a part of, if the function has read that. Otherwise it returns null.</summary>
+    private Expression? RecordAround(Expression? changed) =>
+        changed?.Operation.Type?.IsReferenceType != true
+            ? null
+            : WaysToReads([changed], [])
+                .Where(way => !IsNewCollection(way))
+                .Select(way =>
+                    way.Find(one =>
+                        SymbolEqualityComparer.Default.Equals(
+                            one.Operation.Type,
+                            RecordTypeOf(way[way.Count - 1].Operation)
+                        )
+                    )
+                )
+                .FirstOrDefault(one => one is not null);
+
+    /// <summary>Recognizes <c>record.Tags.ToList()</c>, whose items belong to the record although the list doesn't.</summary>
+    private static bool IsNewCollection(List<Expression> way) =>
+        way.TakeWhile(one => IsCollection(one.Operation.Type))
+            .Any(one => one.Operation is IInvocationOperation call && IsOfDotNet(call.TargetMethod.ContainingType));
+
+    /// <summary>Follows an object back to the reads of this function, also through the objects that hold it.</summary>
+    private IEnumerable<List<Expression>> WaysToReads(List<Expression> way, HashSet<(IOperation, IOperation)> seen)
+    {
+        Expression last = way[way.Count - 1];
+        if (RecordTypeOf(last.Operation) is not null)
         {
-            IAwaitOperation wait => StartOf(wait.Operation),
-            IConversionOperation cast => StartOf(cast.Operand),
-            IArrayElementReferenceOperation element => StartOf(element.ArrayReference),
-            IMemberReferenceOperation { Instance: { } owner } => StartOf(owner),
-            IInvocationOperation { Instance: { } owner } => StartOf(owner),
-            IInvocationOperation { TargetMethod.IsExtensionMethod: true } call => StartOf(call.Arguments[0].Value),
-            _ => value,
-        };
+            return function.Contains(last.Site) ? [way] : [];
+        }
 
-    private static bool IsDeleteOfQuery(IOperation part) =>
-        part is IInvocationOperation { TargetMethod.Name: "ExecuteDeleteAsync" };
-
-    private static bool Has(IOperation whole, IOperation[] parts) => whole.DescendantsAndSelf().Intersect(parts).Any();
-
-    private static bool IsSame(ISymbol one, ISymbol other) => SymbolEqualityComparer.Default.Equals(one, other);
-
-    private static bool IsPassedOn(IOperation mention) =>
-        mention.Parent is IArgumentOperation || (mention.Parent is IConversionOperation cast && IsPassedOn(cast));
-
-    /// <summary>Returns the assignment to a member of this object, or the call of a method without a result on it or on a part of it.</summary>
-    private static IOperation? ChangeOf(IOperation target) =>
-        target.Parent switch
+        // A getter with code may return a copy.
+        IEnumerable<Expression> sources = last.Operation switch
         {
-            IMemberReferenceOperation member => ChangeOf(member),
-            IConditionalAccessOperation access when access.Operation == target => ChangeOf(
-                access.WhenNotNull.Descendants().OfType<IConditionalAccessInstanceOperation>().First()
-            ),
-            IAssignmentOperation assignment when assignment.Target == target && target is IMemberReferenceOperation =>
-                assignment,
-            IIncrementOrDecrementOperation step when target is IMemberReferenceOperation => step,
-            IInvocationOperation { TargetMethod.ReturnsVoid: true } call => call,
-            _ => null,
+            IWithOperation => [],
+            _ when IsUnstored(last.Operation) => [],
+            IPropertyReferenceOperation computed when source.BodyOf(computed.Property.GetMethod) is not null => [],
+            IMemberReferenceOperation { Instance: { } owner } => [last.Beside(owner)!],
+            _ => origins.SourcesOf(last),
         };
+        return sources
+            .Where(one => seen.Add((one.Operation, one.Site)))
+            .SelectMany(one => WaysToReads([.. way, one], seen));
+    }
 }

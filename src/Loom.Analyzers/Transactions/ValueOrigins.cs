@@ -47,7 +47,8 @@ internal sealed class ValueOrigins(ProjectSource source)
                 .SelectMany(one => Follow([.. way, one], seen));
     }
 
-    private IEnumerable<Expression> SourcesOf(Expression value)
+    /// <summary>Returns the expressions that a value comes from directly.</summary>
+    public IEnumerable<Expression> SourcesOf(Expression value)
     {
         if (IsRead(value.Operation))
         {
@@ -90,6 +91,7 @@ internal sealed class ValueOrigins(ProjectSource source)
                     .Operation,
             ],
             IArrayElementReferenceOperation element => [element.ArrayReference],
+            IImplicitIndexerReferenceOperation fromEnd => [fromEnd.Instance],
             IMemberReferenceOperation member when IsOfLibrary(member.Member) => [member.Instance],
             IParameterReferenceOperation item => [SourceOfItem(item)],
             ICollectionExpressionOperation or ISpreadOperation or ITranslatedQueryOperation or ITupleOperation =>
