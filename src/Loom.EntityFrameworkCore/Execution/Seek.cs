@@ -25,6 +25,12 @@ internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, boo
     /// <summary>The greatest value of the next column, or null.</summary>
     public Eval? High { get; init; }
 
+    /// <summary>Whether <see cref="Low"/> itself is left out, which many rows may have.</summary>
+    public bool ExcludesLow { get; init; }
+
+    /// <summary>The same for <see cref="High"/>.</summary>
+    public bool ExcludesHigh { get; init; }
+
     /// <summary>The text with which the next column starts, or null.</summary>
     public Eval? Start { get; init; }
 
@@ -95,16 +101,19 @@ internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, boo
     {
         if (List is null)
         {
-            return ReadOne(run, equal);
+            return ReadOne(run, equal, Order);
         }
 
         IEnumerable<object?> listed = ((HashSet<object?>)List(run)!)
             .Where(value => value is not null)
             .Order(Values.Order);
-        return listed.SelectMany(value => ReadOne(run, [.. equal, value]));
+        SortedColumn[] rest = [.. Order.Skip(1)];
+        return (Order is [{ IsDescending: true }, ..] ? listed.Reverse() : listed).SelectMany(value =>
+            ReadOne(run, [.. equal, value], rest)
+        );
     }
 
-    private IEnumerable<object> ReadOne(PlanRun run, object?[] equal)
+    private IEnumerable<object> ReadOne(PlanRun run, object?[] equal, SortedColumn[] order)
     {
         if (Index.IsKey && equal.Length == Index.Columns.Length)
         {
@@ -118,9 +127,9 @@ internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, boo
             return [];
         }
 
-        return Order is []
+        return order is []
             ? run.View.Lend(Index, range, new(IsDescending: false, Table.IsAnyOrder, first))
-            : new TurningScan(run.View, Index, first).Lend(range, Order);
+            : new TurningScan(run.View, Index, first).Lend(range, order);
     }
 
     /// <summary>Applies the bounds of the next column. It returns null if one is null, with which no value compares.</summary>
@@ -151,14 +160,15 @@ internal sealed record Seek(TableRead Table, TableIndex Index, Eval[] Equal, boo
 
         if (high is not null)
         {
-            range = new([.. prefix, BehindNull], [.. prefix, .. Index.Columns[next].Encode(high, !Index.IsKey), 1]);
+            range = new([.. prefix, BehindNull], PositionOf(high, isBehind: !ExcludesHigh));
         }
 
-        return low is null
-            ? range
-            : range with
-            {
-                Start = [.. prefix, .. Index.Columns[next].Encode(low, !Index.IsKey)],
-            };
+        return low is null ? range : range with { Start = PositionOf(low, isBehind: ExcludesLow) };
+
+        byte[] PositionOf(object value, bool isBehind)
+        {
+            byte[] first = [.. prefix, .. Index.Columns[next].Encode(value, !Index.IsKey)];
+            return isBehind ? [.. first, 1] : first;
+        }
     }
 }

@@ -80,7 +80,7 @@ internal sealed record IndexChoice(TableIndex Index, Bound[] Equal, Bound[] Next
         TableColumn[] parts = Index.PositionColumns;
         HashSet<TableColumn> known = [.. parts.Take(Equal.Length)];
         IndexChoice sorted = this;
-        for (int key = 0; key < wanted.Length && Find(BoundKind.List) is null; key++)
+        for (int key = 0; key < wanted.Length; key++)
         {
             // A column that is fixed, or that an earlier key repeats, cannot disturb the order.
             TableColumn column = wanted[key].Column;

@@ -186,6 +186,8 @@ internal sealed class SourcePlanner(ScopeTable table, TableBounds conditions, bo
             List = choice.Find(BoundKind.List) is { Other: InExpression list } ? scope.PlanSet(list) : null,
             Low = choice.Find(BoundKind.Low) is { } low ? scope.Plan(low.Other) : null,
             High = choice.Find(BoundKind.High) is { } high ? scope.Plan(high.Other) : null,
+            ExcludesLow = choice.Find(BoundKind.Low) is { IsStrict: true },
+            ExcludesHigh = choice.Find(BoundKind.High) is { IsStrict: true },
             Start = choice.Find(BoundKind.Start) is { } start ? scope.Plan(start.Other) : null,
             Order = choice.Order,
             Wanted = choice.IsSorted || scope.Select.Orderings.Count == 0 ? scope.Wanted : null,

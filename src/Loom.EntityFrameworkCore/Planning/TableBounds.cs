@@ -33,6 +33,10 @@ internal sealed record Bound(SqlExpression Own, BoundKind Kind, SqlExpression Ot
     /// <summary>The condition in which it was found.</summary>
     public SqlExpression? Condition { get; init; }
 
+    /// <summary>Whether it excludes the other value itself.</summary>
+    public bool IsStrict =>
+        Condition is SqlBinaryExpression { OperatorType: ExpressionType.LessThan or ExpressionType.GreaterThan };
+
     /// <summary>Returns whether it limits a column so that an index on that column may serve it.</summary>
     public bool Limits(TableColumn column)
     {

@@ -17,6 +17,8 @@ public sealed class SortedIndexTests : ShopTests
         ["rank"] = one => one.Rank,
     };
 
+    private static readonly int[] Outer = [2, 0];
+
     [TestCase("priority team id")]
     [TestCase("priority label team id")]
     [TestCase("priority label rank team id")]
@@ -61,9 +63,22 @@ public sealed class SortedIndexTests : ShopTests
         (DbContext db, _) = await FillAsync(3600);
         string[] keys = order.Split(' ');
 
+        IQueryable<Ticket> all = db.Set<Ticket>();
+        IQueryable<Ticket>[] filtered =
+            keys[0] == "priority"
+                ?
+                [
+                    all.Where(one => one.Priority < 2),
+                    all.Where(one => one.Priority > 0),
+                    all.Where(one => Outer.Contains(one.Priority)),
+                ]
+                : [all.Where(one => one.Team < 1), all.Where(one => one.Team > 0)];
         for (int directions = 0; directions < 1 << keys.Length; directions++)
         {
-            Assert.That(await Sorted(db.Set<Ticket>(), keys, directions).Take(20).ToListAsync(), Has.Count.EqualTo(20));
+            foreach (IQueryable<Ticket> rows in filtered.Append(all))
+            {
+                Assert.That(await Sorted(rows, keys, directions).Take(20).ToListAsync(), Has.Count.EqualTo(20));
+            }
         }
 
         Assert.That(((ILoomStore)Store).SlowQueries.List(), Is.Empty);
@@ -74,6 +89,14 @@ public sealed class SortedIndexTests : ShopTests
             all => Sorted(all, keys, directions).Select(one => one.Id),
             all => Sorted(all, keys, directions).Skip(90).Take(150).Select(one => one.Id),
             all => Sorted(all.Where(one => one.Priority == 1), keys, directions).Take(70).Select(one => one.Id),
+            all =>
+                Sorted(all.Where(one => Outer.Contains(one.Priority)), keys, directions)
+                    .Take(120)
+                    .Select(one => one.Id),
+            all =>
+                Sorted(all.Where(one => one.Rank >= 3 && one.Rank < 20), keys, directions)
+                    .Take(200)
+                    .Select(one => one.Id),
             all => Sorted(all.Where(one => one.Priority > 0), keys, directions).Take(120).Select(one => one.Id),
             all =>
                 Sorted(all.Where(one => one.Team == 1 && one.Rank != 3), keys, directions)
