@@ -115,6 +115,26 @@ internal sealed class WritePrefetchTests
     }
 
     [Test]
+    public async Task The_values_of_a_list_in_a_query_share_their_reads([Values] bool isIndexed)
+    {
+        notes = client.Map<int, Note>(notes.Name);
+        await notes.AddIndex("text", note => note.Text).RebuildAsync();
+        await client.CommitAsync(t => Insert(t, 0, 50));
+        int[] keys = [.. Enumerable.Range(0, 300)];
+        string[] texts = ["new", .. keys.Select(key => $"other {key}")];
+        LoomQuery<int, Note> listed = isIndexed
+            ? notes.Where(note => texts.Contains(note.Text))
+            : notes.Where((key, _) => keys.Contains(key));
+
+        int requests = await RequestsOfAsync(async t =>
+            t.Put(notes, -1, new Note($"{(await t.Query(listed).ToListAsync()).Count}"))
+        );
+
+        Assert.That(requests, Is.LessThan(10));
+        Assert.That(await notes.GetAsync(-1), Is.EqualTo(new Note("50")));
+    }
+
+    [Test]
     public async Task Records_that_are_too_large_for_one_response_are_fetched_in_several()
     {
         await Task.WhenAll(Enumerable.Range(0, 8).Select(i => notes.PutAsync(i, new Note(new('x', 700_000)))));

@@ -41,6 +41,9 @@ internal sealed class IdentityMap(WriteList writes) : IDisposable
     /// </summary>
     public Dictionary<object, TrackedValue>? Lent { get; private set; }
 
+    /// <summary>Whether its objects count in the <see cref="QueryMemory"/>.</summary>
+    public bool HoldsMemory => share?.Bytes > 0;
+
     /// <summary>Notes that the function reads a key, and returns the value that it is to get.</summary>
     /// <param name="key">The key. Its bytes must not change.</param>
     /// <param name="copy">The value that the read has deserialized, or null if the key does not exist.</param>
@@ -228,7 +231,7 @@ internal sealed class IdentityMap(WriteList writes) : IDisposable
         long counted = bytes + more - FreeBytes;
         if (counted > 0 && !(share ??= new(QueryMemory.Current)).TryCover(counted, MemoryClaim.Urgent))
         {
-            throw share.Memory.UsedUp("a transaction that keeps the records it has read cannot wait for it");
+            throw share.Memory.UsedUp("this transaction cannot wait for it");
         }
 
         bytes += more;

@@ -28,6 +28,9 @@ internal sealed partial class TransactionReads
     /// <summary>The objects that the function has read and put. Use it under <see cref="Gate"/>.</summary>
     public IdentityMap Objects => objects ??= new(Writes);
 
+    /// <inheritdoc cref="IdentityMap.HoldsMemory"/>
+    public bool HoldsMemory => objects?.HoldsMemory == true;
+
     /// <inheritdoc cref="IdentityMap.Lent"/>
     public Dictionary<object, TrackedValue>? Lent => objects?.Lent;
 

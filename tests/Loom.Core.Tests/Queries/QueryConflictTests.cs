@@ -1,5 +1,6 @@
 using Loom.Core.Records;
 using Loom.Core.Runtime;
+using Loom.Store.Rules;
 using Loom.TestNodes;
 using NUnit.Framework;
 using static Loom.Core.Tests.Records.Shop;
@@ -143,6 +144,26 @@ internal sealed class QueryConflictTests
         });
 
         Assert.That((ran, await users.Store.GetAsync<int>("found")), Is.EqualTo((runs, 1)));
+    }
+
+    [Test]
+    [CountsRuns]
+    public async Task A_long_list_with_many_results_commits_in_its_second_run()
+    {
+        LoomMap<int, User> users = SuiteStore.Open().Map<int, User>("users");
+        string[] emails = [.. Enumerable.Range(0, 2500).Select(i => $"{i:d80}")];
+        await users.FillAsync(emails.Select(email => new User(email, 1)));
+        ScanStep.RecordsInStep.Value = 300;
+        int ran = 0;
+
+        await users.Store.CommitAsync(async t =>
+        {
+            t.Put("found", (await t.Query(users).Where(one => emails.Contains(one.Email)).ToListAsync()).Count);
+            ran++;
+            Outside(() => users.PutAsync(-1, new($"other{ran}", 1)));
+        });
+
+        Assert.That((ran, await users.Store.GetAsync<int>("found")), Is.EqualTo((2, emails.Length)));
     }
 
     [Test]

@@ -124,6 +124,27 @@ internal sealed class QueryMemoryTests
     }
 
     [Test]
+    public async Task A_transaction_that_holds_memory_does_not_wait_for_more()
+    {
+        QueryMemory memory = QueryMemory.InTests.Value = new(4 << 20) { MaxStall = TimeSpan.MaxValue };
+        LoomMap<int, Item> map = SuiteStore.Open().Map<int, Item>("items");
+        await map.FillAsync(Enumerable.Range(0, 100).Select(i => new Item { Count = i, Name = new('x', 5000) }));
+
+        await Assert.ThatAsync(
+            () =>
+                map.Store.CommitAsync(async t =>
+                {
+                    await t.Query(map).Take(50).ToListAsync();
+                    using MemoryShare rival = new(memory);
+                    rival.TryCover(memory.MaxBytes - memory.UsedBytes, MemoryClaim.Urgent);
+                    await t.Query(map).OrderBy(one => one.Count).ToListAsync();
+                }),
+            ErrorCode.IsThrown(LoomErrorCode.Overloaded).And.Message.Contains("cannot wait")
+        );
+        Assert.That(memory.UsedBytes, Is.Zero);
+    }
+
+    [Test]
     [Needs(Need.OwnStore)]
     public async Task Later_queries_pass_a_waiter_only_while_older_ones_keep_it_out()
     {

@@ -15,6 +15,7 @@ internal sealed class QueryPass
     private readonly string mapName;
     private readonly MemoryShare share;
     private readonly bool arrivesInOrder;
+    private readonly bool followsLoss;
 
     /// <param name="map">The map.</param>
     /// <param name="query">The query.</param>
@@ -49,6 +50,7 @@ internal sealed class QueryPass
             HasRepeats = plan.HasRepeats,
         };
         arrivesInOrder = plan.ArrivesIn(query.Order);
+        followsLoss = transaction?.FollowsLoss == true;
         Feed = new(map, query);
         Scan = new(Request, Feed.Evaluator, Memory.MaxBytesOfOne);
 
@@ -68,7 +70,7 @@ internal sealed class QueryPass
 
     public QueryScan Scan { get; }
 
-    /// <summary>It is urgent for a read that must complete synchronously, and so cannot wait for memory.</summary>
+    /// <summary>It is urgent for a read of a transaction that cannot wait for memory.</summary>
     public MemoryClaim Claim { get; init; }
 
     /// <summary>The memory that the pass has not got, so that the query must wait and start it again. It is 0 if it has had enough.</summary>
@@ -131,15 +133,16 @@ internal sealed class QueryPass
         {
             if (Claim == MemoryClaim.Urgent)
             {
-                throw Memory.UsedUp("a write of a transaction cannot wait for it");
+                throw Memory.UsedUp("this transaction cannot wait for it");
             }
 
             LackedBytes = bytes;
             return false;
         }
 
-        // Each page that the caller reads in a transaction adds conditions to it, so its passes are longer.
-        if (arrivesInOrder && !isLast && rows.Bytes > (pageBytes == 0 ? BatchBytesOf(Memory) : 2 * ContentBytes))
+        // In a transaction, each page of the caller adds conditions, and each pass of the store repeats its filter in one.
+        bool isLong = pageBytes > 0 || followsLoss;
+        if (arrivesInOrder && !isLast && rows.Bytes > (isLong ? 2 * ContentBytes : BatchBytesOf(Memory)))
         {
             rows.Close();
             return false;

@@ -52,6 +52,9 @@ internal sealed class QueryReads(QuerySource source)
 
     private bool HasRead { get; set; }
 
+    /// <summary>A synchronous read can't wait for memory. Nor can transactions that hold some, which would wait for each other.</summary>
+    private bool MayWait => Reader.At is not { IsSynchronous: true } && Reader.Transaction is not { HoldsMemory: true };
+
     private TransactionScan? InTransaction => Reader.Transaction is null ? null : field ??= new(Reader, Map);
 
     private MapIndexes Map => source.Map.Indexes;
@@ -119,7 +122,7 @@ internal sealed class QueryReads(QuerySource source)
                 way == Way.InStore ? InTransaction : null
             )
             {
-                Claim = Reader.At is { IsSynchronous: true } ? MemoryClaim.Urgent : MemoryClaim.InTurn,
+                Claim = MayWait ? MemoryClaim.InTurn : MemoryClaim.Urgent,
             };
             if (keepsOnlyPlaces)
             {
@@ -227,7 +230,7 @@ internal sealed class QueryReads(QuerySource source)
         }
 
         // An older revision needs no protection, and has none of the transaction's writes.
-        return source.At.Number > 0 || !TransactionScan.Helps(query, plan) ? Way.InCaller
+        return source.At.Number > 0 || !scan.Helps(query, plan) ? Way.InCaller
             : !hasReadMany && scan.TriesFewFirst(plan) ? Way.InCallerIfFew
             : await scan.TryPrepareAsync(ct).ConfigureAwait(false) ? Way.InStore
             : Way.InCaller;

@@ -28,20 +28,26 @@ internal sealed class TransactionScan(Reader reader, MapIndexes map)
     /// <summary>The ids of the records that the transaction has written.</summary>
     public byte[][] OwnIds => [.. own!.Keys.Select(key => map.Keys.IdOf(key.Start).ToArray())];
 
+    /// <inheritdoc cref="TransactionReads.FollowsLoss"/>
+    public bool FollowsLoss => Run.FollowsLoss;
+
     private TransactionReads Run => reader.Transaction!;
 
+    /// <summary>The max number of ranges that the caller reads one by one. Each costs a client a request.</summary>
+    private int FewRanges => reader.Store is ILoomLocalStore ? ScanRequest.MaxRanges : 8;
+
     /// <summary>Returns whether a plan reads records that take no part in the result, or has too many ranges to protect each.</summary>
-    public static bool Helps(StoreQuery query, QueryPlan plan) =>
-        plan.Ranges.Length > ScanRequest.MaxRanges
+    public bool Helps(StoreQuery query, QueryPlan plan) =>
+        plan.Ranges.Length > FewRanges
         || (!plan.IsUnique && (!plan.HasOnlyMatches || (query.Take < int.MaxValue && !plan.ArrivesIn(query.Order))));
 
     /// <summary>Returns the max number of rows that get conditions of their own. With more, all records of the range are protected.</summary>
     public int MaxRowsOf(QueryPlan plan) =>
-        plan.Index is null && !Run.FollowsLoss ? FewRecords : ReadSet.MaxConditionsBeforeCover;
+        plan.Index is null && !FollowsLoss ? FewRecords : ReadSet.MaxConditionsBeforeCover;
 
     /// <summary>Returns whether the caller should try a short read with its own conditions first.</summary>
     public bool TriesFewFirst(QueryPlan plan) =>
-        plan is { Index: not null, Ranges.Length: <= ScanRequest.MaxRanges } && !Run.FollowsLoss;
+        plan.Index is not null && plan.Ranges.Length <= FewRanges && !FollowsLoss;
 
     /// <summary>Reads what the transaction has written to the map, and returns whether the steps can leave that out.</summary>
     public async ValueTask<bool> TryPrepareAsync(CancellationToken ct)
@@ -120,7 +126,7 @@ internal sealed class TransactionScan(Reader reader, MapIndexes map)
             After = request.After,
             Last = rows.Bound,
         };
-        int room = Math.Min(Run.FollowsLoss ? int.MaxValue : UsualConditionBytes, Run.RoomForMatches);
+        int room = Math.Min(FollowsLoss ? int.MaxValue : UsualConditionBytes, Run.RoomForMatches);
         return Run.TryProtect(
             others.Since(new(Run.Revision), RecordsOf(pass.Plan), room),
             [.. rows.Unsorted.Select(row => (KeyRange.Single(map.Keys.Record(row.Place.Id)), row.Stored.Revision))],

@@ -100,7 +100,7 @@ internal static class Lambdas
     /// <summary>Returns the text of an expression for a message, with captured variables by their names.</summary>
     public static string Show(Expression expression) =>
         Replace(expression, static node =>
-                node is MemberExpression { Expression: ConstantExpression owner } variable
+                node is MemberExpression { Expression: { } owner, Member: FieldInfo } variable
                 && owner.Type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false)
                     ? Expression.Parameter(variable.Type, variable.Member.Name)
                     : null
