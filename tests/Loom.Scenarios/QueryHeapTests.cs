@@ -94,7 +94,11 @@ internal sealed class QueryHeapTests
         int count = 0;
         while (count < limit && await list.MoveNextAsync())
         {
-            count++;
+            // The lists share the cores, so none ends much before the others.
+            if (++count % 10_000 == 0)
+            {
+                await Console.Out.WriteLineAsync($"list {list.GetHashCode()} is at row {count}");
+            }
         }
 
         return count;

@@ -25,7 +25,7 @@ internal sealed class QueryMemory(long maxBytes)
     // The keys are weak, so that a list which the application has abandoned is collected.
     private readonly ConditionalWeakTable<IReclaimable, object?> holders = [];
     private long used;
-    private long grantedAt;
+    private long progressedAt;
     private bool isWatching;
 
     /// <summary>A quarter of the memory that this process may use.</summary>
@@ -44,7 +44,7 @@ internal sealed class QueryMemory(long maxBytes)
     /// <summary>The memory that a query may hold without a share, so that the usual ones never take the lock.</summary>
     public long FreeBytes { get; } = Math.Min(32 << 10, maxBytes / 256);
 
-    /// <summary>How long queries wait while none of the large ones gets its memory.</summary>
+    /// <summary>How long queries wait while those before them neither take nor free any memory.</summary>
     public TimeSpan MaxStall { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long the application must leave an open list alone, before other queries take its memory.</summary>
@@ -130,7 +130,11 @@ internal sealed class QueryMemory(long maxBytes)
     /// <summary>Sets the size of a share. Call it under the lock.</summary>
     private void Book(Account account, long to)
     {
-        account.Passed = account.Bytes == 0 ? waiters.First?.Value : account.Passed;
+        Waiter? first = waiters.First?.Value;
+        account.Passed = account.Bytes == 0 ? first : account.Passed;
+
+        // On a busy machine, the queries before the first waiter may need a long time to end.
+        progressedAt = account.Passed != first && to != account.Bytes ? Stopwatch.GetTimestamp() : progressedAt;
         account.Passed?.PassedBytes += to - account.Bytes;
         used += to - account.Bytes;
         account.Bytes = to;
@@ -174,7 +178,7 @@ internal sealed class QueryMemory(long maxBytes)
 
             // The first waiter passes only itself.
             Book(node.Value.Account, node.Value.Account.Bytes + bytes);
-            grantedAt = isFirst ? Stopwatch.GetTimestamp() : grantedAt;
+            progressedAt = isFirst ? Stopwatch.GetTimestamp() : progressedAt;
             waiters.Remove(node);
             node.Value.SetResult();
         }
@@ -214,7 +218,7 @@ internal sealed class QueryMemory(long maxBytes)
         {
             isWatching = waiters.Count > 0;
             return waiters.First?.Value is { } first
-                ? (first, Stopwatch.GetElapsedTime(Math.Max(first.StartedAt, grantedAt)) > MaxStall)
+                ? (first, Stopwatch.GetElapsedTime(Math.Max(first.StartedAt, progressedAt)) > MaxStall)
                 : null;
         }
     }
