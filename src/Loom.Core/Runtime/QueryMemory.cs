@@ -44,7 +44,7 @@ internal sealed class QueryMemory(long maxBytes)
     /// <summary>The memory that a query may hold without a share, so that the usual ones never take the lock.</summary>
     public long FreeBytes { get; } = Math.Min(32 << 10, maxBytes / 256);
 
-    /// <summary>How long queries wait while those before them neither take nor free any memory.</summary>
+    /// <summary>How long queries wait while none of those before them gets its turn or gives all its memory back.</summary>
     public TimeSpan MaxStall { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long the application must leave an open list alone, before other queries take its memory.</summary>
@@ -133,8 +133,12 @@ internal sealed class QueryMemory(long maxBytes)
         Waiter? first = waiters.First?.Value;
         account.Passed = account.Bytes == 0 ? first : account.Passed;
 
-        // On a busy machine, the queries before the first waiter may need a long time to end.
-        progressedAt = account.Passed != first && to != account.Bytes ? Stopwatch.GetTimestamp() : progressedAt;
+        // On a busy machine, many older shares must end before the first waiter fits. Each ends only once, so its wait is bounded.
+        if (to == 0 && account.Passed != first)
+        {
+            progressedAt = Stopwatch.GetTimestamp();
+        }
+
         account.Passed?.PassedBytes += to - account.Bytes;
         used += to - account.Bytes;
         account.Bytes = to;
@@ -176,7 +180,6 @@ internal sealed class QueryMemory(long maxBytes)
                 continue;
             }
 
-            // The first waiter passes only itself.
             Book(node.Value.Account, node.Value.Account.Bytes + bytes);
             progressedAt = isFirst ? Stopwatch.GetTimestamp() : progressedAt;
             waiters.Remove(node);

@@ -167,6 +167,26 @@ internal sealed class QueryMemoryTests
 
     [Test]
     [Needs(Need.OwnStore)]
+    public async Task A_wait_ends_although_an_older_query_keeps_changing_its_memory()
+    {
+        QueryMemory memory = new(80 << 20) { MaxStall = TimeSpan.FromMilliseconds(300) };
+        using MemoryShare older = new(memory);
+        using MemoryShare waiter = new(memory);
+        await older.WaitAsync(40 << 20, default);
+        Task waiting = waiter.WaitAsync(60 << 20, default);
+
+        await Wait.UntilAsync(() =>
+        {
+            older.ShrinkTo(39 << 20);
+            older.TryCover(40 << 20, MemoryClaim.Spare);
+            return waiting.IsCompleted;
+        });
+
+        await Assert.ThatAsync(() => waiting, ErrorCode.IsThrown(LoomErrorCode.Overloaded));
+    }
+
+    [Test]
+    [Needs(Need.OwnStore)]
     public async Task A_full_queue_refuses_at_once_and_a_cancelled_waiter_leaves_it()
     {
         QueryMemory memory = new(1 << 20);
