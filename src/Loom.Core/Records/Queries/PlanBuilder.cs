@@ -73,6 +73,7 @@ internal sealed class PlanBuilder(
             isDescending is not null && !isInOrder && !hasRepeats && !isEmpty && query.Grouping is null
                 ? TiesBehind(sortedParts.Count, sortedParts.Max() + 1, !descends)
                 : null;
+        bool hasOnlyMatches = guaranteed.IsSupersetOf(conditions);
         return new(index, read, served)
         {
             Ties = ties,
@@ -84,8 +85,8 @@ internal sealed class PlanBuilder(
                 : sortedParts.Count,
             HasRepeats = hasRepeats,
             ServesAll = served.IsSupersetOf(conditions),
-            HasOnlyMatches = guaranteed.IsSupersetOf(conditions),
-            IsExact = !isEmpty && !hasRepeats && query.After is null && guaranteed.IsSupersetOf(conditions),
+            HasOnlyMatches = hasOnlyMatches,
+            IsExact = !isEmpty && !hasRepeats && query.After is null && hasOnlyMatches,
             IsUnique =
                 isEmpty
                 || (

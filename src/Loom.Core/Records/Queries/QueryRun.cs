@@ -363,7 +363,7 @@ internal sealed class QueryRun(QuerySource source) : IDisposable
 
     /// <summary>How many rows a pass finds.</summary>
     /// <param name="Rows">The number of rows.</param>
-    /// <param name="IsStrict">Whether it also holds without a sorted plan. Each such pass reads all, so it usually takes all.</param>
+    /// <param name="IsStrict">Whether the number also limits an unsorted plan. Otherwise that keeps all rows, because a further pass would scan again.</param>
     private readonly record struct PassSize(long Rows, bool IsStrict)
     {
         // Each pass reads a record of each range, so a shorter one would save nothing.

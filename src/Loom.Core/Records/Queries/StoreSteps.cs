@@ -89,7 +89,7 @@ internal sealed class StoreSteps(QueryReads reads, QueryPass pass)
     {
         ScanRequest all = pass.Request;
         bool followsAll = HasOneRange && !isOfTies;
-        bool arrivesInOrder = followsAll && all.SortedKeys > all.Order.Keys.Length;
+        bool arrivesInOrder = !isOfTies && pass.Plan.ArrivesIn(all.Order);
         long passed = Scan.Skipped + Scan.Rows.Count;
         return all with
         {

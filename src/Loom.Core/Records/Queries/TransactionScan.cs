@@ -37,9 +37,12 @@ internal sealed class TransactionScan(Reader reader, MapIndexes map)
     private int FewRanges => reader.Store is ILoomLocalStore ? ScanRequest.MaxRanges : 8;
 
     /// <summary>Returns whether a plan reads records that take no part in the result, or has too many ranges to protect each.</summary>
-    public bool Helps(StoreQuery query, QueryPlan plan) =>
-        plan.Ranges.Length > FewRanges
-        || (!plan.IsUnique && (!plan.HasOnlyMatches || (query.Take < int.MaxValue && !plan.ArrivesIn(query.Order))));
+    public bool Helps(StoreQuery query, QueryPlan plan)
+    {
+        // The pass of a whole list has a limit too, but one that no map reaches.
+        bool dropsMatches = query.Take < int.MaxValue && !plan.ArrivesIn(query.Order);
+        return plan.Ranges.Length > FewRanges || (!plan.IsUnique && (dropsMatches || !plan.HasOnlyMatches));
+    }
 
     /// <summary>Returns the max number of rows that get conditions of their own. With more, all records of the range are protected.</summary>
     public int MaxRowsOf(QueryPlan plan) =>
