@@ -13,7 +13,8 @@ internal sealed class KeyTieTests
     [Test]
     public async Task Each_mix_of_directions_has_the_pages_of_LINQ([Values] bool isInTransaction)
     {
-        (ScanStep.RecordsInStep.Value, QueryScan.FewTiesInTests.Value) = (7, 0);
+        ScanStep.RecordsInStep.Value = 7;
+        QueryScan.FewTiesInTests.Value = 0;
         string[] names = ["a", "ab", "b"];
         Key[] keys =
         [

@@ -145,6 +145,21 @@ internal sealed class LargeQueryTests
     }
 
     [Test]
+    public async Task A_list_that_is_too_long_is_named_also_if_an_outer_scope_declares_it()
+    {
+        LoomMap<int, Ticket> map = SuiteStore.Open().Map<int, Ticket>("tickets");
+        int[] wanted = [.. Enumerable.Range(0, 10_001)];
+
+        foreach (int rank in Enumerable.Range(0, 2))
+        {
+            await Assert.ThatAsync(
+                () => map.CountAsync(one => one.Rank == rank && wanted.Contains(one.Number)),
+                Throws.Exception.With.Message.Contains("wanted").And.Message.Not.Contains("<>")
+            );
+        }
+    }
+
+    [Test]
     public async Task A_loop_over_a_long_list_reads_each_record_once()
     {
         LoomMap<int, Ticket> map = await FillAsync(SuiteStore.Open());
